@@ -4,6 +4,7 @@
  * has the generation of each key that was acknowledged last, in 8 bytes.
  *
  *   bench-values SEEDS LEDGER fill     writes each key once
+ *   bench-values SEEDS LEDGER fill I N writes only part I of N, counted from 0
  *   bench-values SEEDS LEDGER verify   compares every byte; no value may be older than the ledger's
  *   bench-values SEEDS LEDGER RATE     overwrites so many keys a second, until its input ends
  */
@@ -113,8 +114,10 @@ int main(int argc, char **argv)
     static struct call calls[WINDOW];
     struct torc_client *client;
     char error[256];
-    if (argc != 4)
-        errx(2, "usage: bench-values SEEDS LEDGER fill|verify|RATE");
+    const uint64_t part = argc == 6 ? strtoull(argv[4], NULL, 10) : 0;
+    const uint64_t parts = argc == 6 ? strtoull(argv[5], NULL, 10) : 1;
+    if ((argc != 4 && argc != 6) || part >= parts)
+        errx(2, "usage: bench-values SEEDS LEDGER {fill [PART PARTS] | verify | RATE}");
     const int file = open(argv[2], O_RDWR | O_CLOEXEC);
     const off_t bytes = file >= 0 ? lseek(file, 0, SEEK_END) : 0;
     const uint64_t keys = bytes > 0 ? (uint64_t)bytes / sizeof *ledger : 0;
@@ -130,7 +133,7 @@ int main(int argc, char **argv)
         release(&calls[i]);
     const bool reads = strcmp(argv[3], "verify") == 0;
     if (reads || strcmp(argv[3], "fill") == 0)
-        for (uint64_t key = 0; key < keys; key++)
+        for (uint64_t key = keys * part / parts; key < keys * (part + 1) / parts; key++)
             submit(client, key, reads);
     else
         overwrite(client, keys, strtoull(argv[3], NULL, 10));

@@ -4,6 +4,9 @@
  * one pipeline, with one `confirm` behind them if any writes. A read ends with its own reply, a
  * write with that to `confirm`. No client library is used, since its allocations would count
  * against the peer.
+ *
+ * With type=hash, the load's keys are the fields of one hash. With type=list, a put pushes its
+ * value onto one list, and a delete pops one from the other end.
  */
 #include <arpa/inet.h>
 #include <err.h>
@@ -25,10 +28,37 @@ struct connection {
     size_t input_bytes;
 };
 
+/* The commands for one type of data, each up to the load's key or value. */
+static const struct type {
+    const char *name;
+    bool has_keys;
+    const char *command[LOAD_KINDS];
+} types[] = {
+    {"string", true,
+        {[LOAD_PUT] = "*3\r\n$3\r\nSET\r\n",
+            [LOAD_GET] = "*2\r\n$3\r\nGET\r\n",
+            [LOAD_DELETE] = "*2\r\n$3\r\nDEL\r\n"}},
+    {"hash", true,
+        {[LOAD_PUT] = "*4\r\n$4\r\nHSET\r\n$4\r\nhash\r\n",
+            [LOAD_GET] = "*3\r\n$4\r\nHGET\r\n$4\r\nhash\r\n"}},
+    {"list", false,
+        {[LOAD_PUT] = "*3\r\n$5\r\nLPUSH\r\n$4\r\nlist\r\n",
+            [LOAD_DELETE] = "*2\r\n$4\r\nRPOP\r\n$4\r\nlist\r\n"}},
+};
+
+static const struct type *type;
 static struct connection *pool, *idle; /* the first idle one takes the calls that are submitted */
 static char *output, *output_end;
 static size_t buffer_bytes;
 static const char *confirm, *expiry;
+
+static const struct type *type_named(const char *name)
+{
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (strcmp(types[i].name, name) == 0)
+            return &types[i];
+    errx(2, "type must be string, hash or list");
+}
 
 static void open_all(const struct load_plan *plan, uint32_t clients)
 {
@@ -40,6 +70,9 @@ static void open_all(const struct load_plan *plan, uint32_t clients)
         errx(2, "needs a connection, and with a rate one client");
     confirm = drive_text("confirm", "");
     expiry = drive_text("expiry", "");
+    type = type_named(drive_text("type", "string"));
+    if (*expiry != 0 && type != type_named("string"))
+        errx(2, "only strings can have an expiry");
     buffer_bytes =
         plan->window * (plan->sizes.max + COMMAND_BYTES + strlen(expiry)) + strlen(confirm);
     output = output_end = drive_memory(buffer_bytes);
@@ -83,15 +116,15 @@ static bool submit(struct load_call *call)
         return false;
     idle->call[idle->calls++] = call;
     idle->confirms |= call->kind != LOAD_GET && *confirm != 0;
-    if (call->kind != LOAD_PUT) {
-        add_text(call->kind == LOAD_GET ? "*2\r\n$3\r\nGET\r\n" : "*2\r\n$3\r\nDEL\r\n");
+    if (type->command[call->kind] == NULL)
+        errx(2, "type=%s has no command for this kind of call", type->name);
+    const bool expires = call->kind == LOAD_PUT && *expiry != 0;
+    add_text(expires ? "*5\r\n$3\r\nSET\r\n" : type->command[call->kind]);
+    if (type->has_keys)
         add_string(call->name, call->name_bytes);
-        return true;
-    }
-    add_text(*expiry != 0 ? "*5\r\n$3\r\nSET\r\n" : "*3\r\n$3\r\nSET\r\n");
-    add_string(call->name, call->name_bytes);
-    add_string(call->value, call->value_bytes);
-    if (*expiry != 0) {
+    if (call->kind == LOAD_PUT)
+        add_string(call->value, call->value_bytes);
+    if (expires) {
         add_text("$4\r\nPXAT\r\n");
         add_string(expiry, strlen(expiry));
     }

@@ -4,6 +4,7 @@
 A path's cost is the CPU time of all servers and of its command, less what the servers use at rest in as long a time.
 Every value is verified after each path: torc's by bench-values and `torc compare`, Valkey's by its digest.
 """
+import concurrent.futures
 import contextlib
 import dataclasses
 import json
@@ -15,7 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from sections.rig import PATIENCE_S, Bench, Failed, Figures, Result, Servers, ahead, finish, medians, number, output
+from sections.rig import PATIENCE_S, Bench, Failed, Figures, Result, Servers, ahead, finish, medians, output
 from sections.rig import running, series, table
 from sections.stores import Torc, Valkey
 
@@ -24,6 +25,8 @@ PUTS_PER_S = 1000
 POLL_S = 0.03
 THREADS_POLL_S = 0.004
 BUSY_JOIN = "join beside puts"
+CLIENTS = 8
+SHARED_FILL = f"fill by {CLIENTS} clients"
 
 
 @dataclasses.dataclass
@@ -55,7 +58,7 @@ class Meter:
 
     def measure_rest(self) -> None:
         before = self.used()
-        time.sleep(self.servers.bench.size(1, 0.2))
+        time.sleep(self.servers.bench.size(0.5, 0.2))
         after = self.used()
         self.rest = (after[1] - before[1]) / (after[0] - before[0])
 
@@ -73,18 +76,30 @@ class Meter:
 # ---- torc ----
 
 class Nodes(Torc):
+    timers = {"heartbeat": "40ms", "lease": "2s"}
     poll_s = POLL_S
 
     def __init__(self, bench: Bench, keys: int, disk: bool, ledger: Path) -> None:
         super().__init__(bench, 256 + (keys * 1700 >> 20), disk=disk, limit="total")
-        self.cluster["lease"] = "2s"
         self.ledger = ledger
 
     def values(self, what: object) -> list[object]:
         return [self.bench.build / "bench/bench-values", self.seed, self.ledger, what]
 
+    def fill_values(self, clients: int = 1) -> None:
+        with contextlib.ExitStack() as stack:
+            parts = [stack.enter_context(running(*self.values("fill"), part, clients)) for part in range(clients)]
+            for part in parts:
+                finish(part)
+
+    def catch_up(self) -> None:
+        """A path that writes has ended only when no replica lags."""
+        if not self.is_whole():
+            self.wait_whole()
+
     def verify(self) -> None:
         output(*self.values("verify"))
+        self.catch_up()
         self.torc("compare")
 
     def wait_full(self, chains: int) -> None:
@@ -117,7 +132,8 @@ def torc_paths(bench: Bench, keys: int, disk: bool, folder: Path) -> dict[str, C
     with Nodes(bench, keys, disk, ledger) as torc:
         meter = Meter(torc, keys, costs, torc.verify)
         with meter.path("fill"):
-            meter.command(lambda: output(*torc.values("fill")))
+            meter.command(torc.fill_values)
+            torc.catch_up()
         with meter.path("backup"):
             meter.command(lambda: torc.torc("backup", backup))
         if disk:
@@ -131,27 +147,20 @@ def torc_paths(bench: Bench, keys: int, disk: bool, folder: Path) -> dict[str, C
         meter = Meter(torc, keys, costs, torc.verify)
         with meter.path("restore"):
             meter.command(lambda: torc.torc("restore", backup))
+            torc.catch_up()
         torc_join(torc, meter, "join")
         if not disk:
             with running(*torc.values(PUTS_PER_S)) as writer:
                 torc_join(torc, meter, BUSY_JOIN)
                 finish(writer)
     backup.unlink()
+    if disk:
+        with Nodes(bench, keys, disk, ledger) as torc:
+            meter = Meter(torc, keys, costs, torc.verify)
+            with meter.path(SHARED_FILL):
+                meter.command(lambda: torc.fill_values(CLIENTS))
+                torc.catch_up()
     return costs
-
-
-def torc_load(bench: Bench, keys: int) -> Cost:
-    """The yardstick for joins and restores."""
-    costs: dict[str, Cost] = {}
-    with Nodes(bench, keys, False, Path()) as torc:
-        def verify() -> None:
-            if int(torc.torc("count").split()[0]) != keys:
-                raise Failed("torc load has not written all keys")
-
-        meter = Meter(torc, keys, costs, verify)
-        with meter.path("load"):
-            meter.command(lambda: torc.torc("load", "--keys", keys, "--value", VALUE_BYTES))
-    return costs["load"]
 
 
 def with_threads(torc: Nodes, verb: str, file: Path, threads: int) -> Figures:
@@ -180,7 +189,7 @@ def torc_threads(bench: Bench, keys: int, folder: Path) -> str:
                 runs["restore"][restoring].append(with_threads(torc, "restore", file, restoring))
                 file.unlink()
             else:
-                output(*torc.values("fill"))
+                torc.fill_values()
             if backing_up:
                 runs["backup"][backing_up].append(with_threads(torc, "backup", file, backing_up))
             else:
@@ -201,11 +210,13 @@ def torc_threads(bench: Bench, keys: int, folder: Path) -> str:
 class Replicas(Valkey):
     poll_s = POLL_S
     options = ("--rdbcompression", "no", "--enable-debug-command", "local", "--hz", 50)
+    confirms = False
     digest = ""
 
     def verify(self) -> None:
         """Each server must have what the primary had after the fill."""
-        digests = {self.call("DEBUG DIGEST", server) for server in range(len(self.ports))}
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            digests = set(pool.map(lambda server: self.call("DEBUG DIGEST", server), range(len(self.ports))))
         self.digest = self.digest or min(digests)
         if digests != {self.digest}:
             raise Failed(f"{self.name} has lost or changed values")
@@ -232,16 +243,20 @@ class Replicas(Valkey):
         self.wait("its replicas", lambda: len({self.call("DBSIZE", server) for server in range(len(self.ports))}) == 1)
 
 
+def valkey_fill(valkey: Replicas, meter: Meter, name: str, clients: int) -> None:
+    keys = meter.data // VALUE_BYTES
+    valkey.settle()
+    with meter.path(name):
+        meter.command(lambda: valkey.drive(keys=keys, calls=keys, value=VALUE_BYTES, draw="turn", clients=clients,
+                                           window=256, together=1))
+        valkey.wait_equal()
+
+
 def valkey_paths(bench: Bench, keys: int, disk: bool) -> dict[str, Cost]:
     costs: dict[str, Cost] = {}
     with Replicas(bench, disk=disk) as valkey:
         meter = Meter(valkey, keys, costs, valkey.verify)
-        valkey.settle()
-        del valkey.target["confirm"]    # with a single client, each WAITAOF takes a second
-        with meter.path("fill"):
-            meter.command(lambda: valkey.drive(keys=keys, calls=keys, value=VALUE_BYTES, draw="turn", clients=1,
-                                               window=256, together=1))
-            valkey.wait_equal()
+        valkey_fill(valkey, meter, "fill", 1)
         with meter.path("backup"):
             valkey.call("BGSAVE")
             valkey.settle()
@@ -264,6 +279,9 @@ def valkey_paths(bench: Bench, keys: int, disk: bool) -> dict[str, Cost]:
             valkey.call("DEBUG RELOAD NOSAVE")
             valkey.call(f"CONFIG SET appendonly {'yes' if disk else 'no'}")
             valkey.add_replicas(2)
+    if disk:
+        with Replicas(bench, disk=disk) as valkey:
+            valkey_fill(valkey, Meter(valkey, keys, costs, valkey.verify), SHARED_FILL, CLIENTS)
     return costs
 
 
@@ -272,17 +290,16 @@ def valkey_paths(bench: Bench, keys: int, disk: bool) -> dict[str, Cost]:
 def floors(unit: Figures, disk: bool) -> Figures:
     """What each path would cost if it only moved its bytes. `unit` is the output of bench-bulk-floor."""
     replica = unit["hop"] + disk * unit["direct"]
-    return {"fill": 3 * replica, "join": replica, BUSY_JOIN: replica, "backup": unit["hop"] + unit["buffered"],
-            "restore": unit["read"] + 3 * replica, "compaction": 3 * (unit["copy"] + unit["direct"]),
-            "restart": unit["read"] + unit["copy"]}
+    return {"fill": 3 * replica, SHARED_FILL: 3 * replica, "join": replica, BUSY_JOIN: replica,
+            "backup": unit["hop"] + unit["buffered"], "restore": unit["read"] + 3 * replica,
+            "compaction": 3 * (unit["copy"] + unit["direct"]), "restart": unit["read"] + unit["copy"]}
 
 
 def bulk(bench: Bench) -> Result:
     """fill, join, backup, restore, compaction and restart, in MB/s and CPU per GB, beside Valkey"""
-    keys = bench.size(300_000, 5000)
+    keys = bench.size(150_000, 5000)
     rows: list[list[object]] = []
     both: dict[str, tuple[Cost, Cost]] = {}
-    load = torc_load(bench, keys)
     with tempfile.TemporaryDirectory(prefix="torc-page-", dir="/var/tmp") as folder:
         unit = bench.json(f"build/bench/bench-bulk-floor {folder}/floor {keys * VALUE_BYTES >> 20}")
         threads = torc_threads(bench, keys, Path(folder))
@@ -292,14 +309,12 @@ def bulk(bench: Bench) -> Result:
                 if path not in own:
                     continue
                 name, cost, other = f"{path}, {'disk' if disk else 'memory'}", own[path], peer.get(path)
-                rows.append([name, cost.mb_per_s, cost.cpu_s_per_gb, cost.cpu_s_per_gb / load.cpu_s_per_gb,
-                             cost.written_per_byte if disk else "",
+                rows.append([name, cost.mb_per_s, cost.cpu_s_per_gb, cost.written_per_byte if disk else "",
                              *((other.mb_per_s, other.cpu_s_per_gb) if other else ("", "")), floor])
                 if other:
                     both[name] = cost, other
-    heads = [f"{keys:,} values of 1 KiB", "torc: MB/s", "CPU s/GB", "relative to `torc load`", "bytes written per byte",
+    heads = [f"{keys:,} values of 1 KiB", "torc: MB/s", "CPU s/GB", "bytes written per byte",
              "Valkey: MB/s", "CPU s/GB", "floor: CPU s/GB"]
     verdict = ahead("Valkey", {"rate": {name: (-a.mb_per_s, -b.mb_per_s) for name, (a, b) in both.items()},
                                "CPU": {name: (a.cpu_s_per_gb, b.cpu_s_per_gb) for name, (a, b) in both.items()}})
-    return Result(f"{table(heads, rows)}\n\nIn memory, `torc load` writes as many keys at {number(load.mb_per_s)} MB/s "
-                  f"and {number(load.cpu_s_per_gb)} CPU s/GB.\n{verdict}\n\n{threads}")
+    return Result(f"{table(heads, rows)}\n\n{verdict}\n\n{threads}")

@@ -1,74 +1,107 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Puts and gets in a closed loop, beside other stores."""
+import json
+import tempfile
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from sections.etcd import Etcd
-from sections.rig import RUNS, Bench, Figures, Result, ahead_in_runs, medians, ratios, series, spread, table
-from sections.stores import PIPELINED, Bypass, Proxy, Store, Torc, Valkey
+from sections.rig import RUNS, Bench, Figures, Result, ahead_in_runs, medians, output, ratios, series, spread, table
+from sections.stores import PIPELINED, Polled, Proxy, Store, Torc, Valkey, lag_note
 
-MAIN: dict[str, dict[str, Any]] = {
-    "puts": {}, **{f"YCSB {name}": {"reads": reads, "draw": "zipf"} for name, reads in zip("ABC", (50, 95, 100))}}
-MORE: dict[str, dict[str, Any]] = {"puts, 50 x 1": {"window": 1}, "puts of 1 KiB": {"value": 1024}}
-HEADS = ["calls/s", "servers, CPU µs", "client, CPU µs", "p50 / p99 µs",
-         "CPU relative to Valkey: servers", "servers and client"]
+YCSB: dict[str, dict[str, Any]] = {
+    f"YCSB {name}": {"reads": reads, "draw": "zipf"} for name, reads in zip("ABC", (50, 95, 100))}
+PUTS: dict[str, dict[str, Any]] = {
+    "puts, 1 x 800": {"clients": 1, "window": 800}, "puts, 50 x 16": {}, "puts, 50 x 1": {"window": 1}}
+LOADS = PUTS | YCSB | {"puts of 1 KiB": {"value": 1024}}
+POLLED_PATHS = {"dpdk-polled": Polled.name, "sockets-polled": "torc, polled sockets"}
+LONE_KEYS = 4096    # as in bench-polled
+HEADS = ["calls/s", "rate relative to Valkey", "p50 / p99 µs", "CPU µs: servers", "with clients",
+         "CPU relative to Valkey"]
 Runs = list[Figures]
 
 
-def in_turns(bench: Bench, stores: list[Store], load: dict[str, Any]) -> dict[str, Runs]:
-    keys, seconds = bench.size((100_000, 0.6), (2000, 0.4))
-    for store in stores:
-        store.fill(keys, value=load.get("value", 64))
-    rounds = [[store.drive(keys=keys, warmup=0.3, seconds=seconds, **(PIPELINED | load)) for store in stores]
-              for _ in range(bench.size(RUNS, 1))]
-    return {store.name: list(own) for store, own in zip(stores, zip(*rounds))}
+def in_turns(stores: list[Store], rounds: int, **load: Any) -> dict[str, Runs]:
+    """Gives every store the same load. They must have its keys already."""
+    seen = [[store.measure(warmup=0.2, seconds=0.5, **(PIPELINED | load)) for store in stores]
+            for _ in range(rounds)]
+    return {store.name: list(own) for store, own in zip(stores, zip(*seen))}
 
 
-def cpu(seen: Figures) -> float:
-    return seen["servers"] + seen["client"]
-
-
-def relative(cost: Callable[[Figures], float], own: Runs, peer: Runs) -> list[float]:
-    return ratios([cost(run) for run in own], [cost(run) for run in peer])
+def relative(name: str, own: Runs, peer: Runs) -> list[float]:
+    return ratios([run[name] for run in own], [run[name] for run in peer])
 
 
 def cells(runs: Runs, peer: Runs) -> list[Any]:
     seen = medians(runs)
-    figures = [seen["rate"], seen["servers"], seen["client"], series(seen["p50"], seen["p99"])]
-    if runs is peer:
-        return [*figures, "", ""]
-    return [*figures, spread(relative(lambda one: one["servers"], runs, peer)), spread(relative(cpu, runs, peer))]
+    rate, cpu = ("" if runs is peer else spread(relative(name, runs, peer)) for name in ("rate", "cpu"))
+    return [seen["rate"], rate, series(seen["p50"], seen["p99"]), seen.get("servers", ""), seen["cpu"], cpu]
 
 
-def verdict(seen: dict[str, dict[str, Runs]], own: str, peer: str) -> str:
-    costs: dict[str, Callable[[Figures], float]] = {
-        "rate": lambda one: 1 / one["rate"], "CPU of servers and client": cpu, "p99": lambda one: one["p99"]}
-    return ahead_in_runs("Valkey", {
-        name: {load: relative(cost, by[own], by[peer]) for load, by in seen.items() if own in by}
-        for name, cost in costs.items()})
+def verdicts(seen: dict[str, dict[str, Runs]], peer: str) -> str:
+    """`seen` is by load and store."""
+    costs: dict[str, Callable[[Runs, Runs], list[float]]] = {
+        "rate": lambda own, other: relative("rate", other, own),
+        "CPU": lambda own, other: relative("cpu", own, other),
+        "p99": lambda own, other: relative("p99", own, other)}
+    paths = {Polled.name: "With DPDK", Torc.name: "Over sockets", Proxy.name: "Through `torc-redis`"}
+    lines = [f"{words}, " + ahead_in_runs("Valkey", {
+        name: {load: cost(by[store], by[peer]) for load, by in seen.items()} for name, cost in costs.items()})
+        for store, words in paths.items() if all(store in by for by in seen.values())]
+    return "\n".join([*lines, lag_note(run for by in seen.values() for runs in by.values() for run in runs)])
+
+
+def lone_polled_put(bench: Bench, path: str) -> Figures:
+    with tempfile.TemporaryDirectory(prefix="torc-page-") as folder:
+        report = Path(folder, "report")
+        output(bench.build / "bench/polled/bench-polled", "--net", path, "--seconds", bench.size(0.3, 0.1),
+               "--report", report)
+        lone = json.loads(report.read_text(encoding="utf-8"))[path][0]
+    return {name.removesuffix("_us"): value for name, value in lone.items()}
+
+
+def latency(bench: Bench) -> Result:
+    """one put at a time on each path, beside Valkey and a bare DPDK relay"""
+    rounds = bench.size(RUNS, 1)
+    seen = {name: [lone_polled_put(bench, path) for _ in range(rounds)]
+            for path, name in POLLED_PATHS.items()}
+    with Torc(bench, 64, partitions=12) as torc, Proxy(torc) as proxy, Valkey(bench) as valkey:
+        for store in torc, valkey:
+            store.fill(LONE_KEYS)
+        seen |= in_turns([torc, proxy, valkey], rounds, keys=LONE_KEYS, clients=1, window=1)
+    relay = [{p: run[f"relay_{p}"] for p in ("p50", "p99")} for run in seen[Polled.name]]
+    rows = [[name, *(spread([run[p] for run in runs]) for p in ("p50", "p99")),
+             spread(relative("p50", runs, relay)) if name == Polled.name else ""]
+            for name, runs in {"a bare DPDK relay": relay, **seen}.items()]
+    return Result(table(["One put at a time", "p50, µs", "p99, µs", "relative to the relay"], rows) + "\n\n" +
+                  lag_note(run for runs in seen.values() for run in runs))
 
 
 def calls(bench: Bench) -> Result:
     """puts and YCSB A, B and C beside Valkey: over sockets, with DPDK, and through torc-redis"""
-    with Valkey(bench) as valkey, Torc(bench) as torc:
-        with Proxy(torc) as proxy:
-            seen = {name: in_turns(bench, [valkey, torc, proxy], load) for name, load in MAIN.items()}
-        seen |= {name: in_turns(bench, [valkey, torc], load) for name, load in MORE.items()}
-    with Bypass(bench) as bypass:   # alone, since its switch polls
-        for name, load in MAIN.items():
-            seen[name] |= in_turns(bench, [bypass], load)
-    rows = [[load if store == valkey.name else "", store, *cells(one, by[valkey.name])]
-            for load, by in seen.items() for store, one in by.items()]
-    verdicts = [f"{words}, {verdict(seen, store.name, valkey.name)}" for words, store in
-                [("Over sockets", torc), ("With DPDK", bypass), ("Through `torc-redis`", proxy)]]
-    return Result("\n".join([table(["Load", "Store", *HEADS], rows, 2), "", *verdicts]))
+    keys, seen = bench.size(100_000, 2000), {}
+    with Valkey(bench) as valkey, Torc(bench) as torc, Proxy(torc) as proxy:
+        for name, load in LOADS.items():
+            for store in torc, valkey:
+                store.fill(keys, value=load.get("value", 64))
+            rounds = bench.size(RUNS if name in PUTS else 3, 1)
+            seen[name] = in_turns([Polled(bench), torc, proxy, valkey], rounds, keys=keys, **load)
+    rows = [[load if store == Polled.name else "", store, *cells(runs, by[valkey.name])]
+            for load, by in seen.items() for store, runs in by.items()]
+    gains = [[load, spread(relative("rate", by[Polled.name], by[Torc.name]))] for load, by in seen.items()]
+    return Result("\n\n".join([table(["Load", "Store", *HEADS], rows, 2), verdicts(seen, valkey.name),
+                               table(["Load", "DPDK's rate relative to sockets"], gains)]))
 
 
 def disk(bench: Bench) -> Result:
     """puts that are synced, beside Valkey and etcd"""
-    with Valkey(bench, disk=True) as valkey, Torc(bench, disk=True) as torc:
-        seen = in_turns(bench, [valkey, torc], {})
+    keys, rounds = bench.size((100_000, RUNS), (2000, 1))
+    with Valkey(bench, disk=True) as valkey, Torc(bench, disk=True) as torc, Proxy(torc) as proxy:
+        for store in torc, valkey:
+            store.fill(keys)
+        seen = in_turns([torc, proxy, valkey], rounds, keys=keys)
     with Etcd(bench) as etcd:
-        seen[etcd.name] = [etcd.puts(PIPELINED["clients"], PIPELINED["window"], 3) for _ in seen[valkey.name]]
-    rows = [[name, *cells(one, seen[valkey.name])] for name, one in seen.items()]
-    return Result(f"{table(['Synced puts', *HEADS], rows)}\n\n{verdict({'puts': seen}, torc.name, valkey.name)}")
+        seen[etcd.name] = [etcd.puts(PIPELINED["clients"], PIPELINED["window"], 2) for _ in range(rounds)]
+    rows = [[name, *cells(runs, seen[valkey.name])] for name, runs in seen.items()]
+    return Result(f"{table(['Synced puts', *HEADS], rows)}\n\n{verdicts({'puts': seen}, valkey.name)}")

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The engine alone: a client and its nodes in one process."""
+import json
 import re
-from typing import Any
 
-from sections.rig import Bench, Result, output, series, table
+from sections.rig import ROOT, Bench, Result, output, series, spread, table
 
 COLUMNS = 3
 
@@ -21,40 +21,33 @@ def kinds(bench: Bench) -> Result:
                   f"idle poll of a node {loop['node_poll']}, and one of a client {loop['client_poll']}.")
 
 
+def package(_: Bench) -> Result:
+    """instructions with the flags of the Debian package, as bench/guards has recorded them"""
+    counts = json.loads((ROOT / "bench/guards.json").read_text(encoding="utf-8"))
+    release, packaged = counts["release"], counts["package"]
+    rows = [[name, f"{release[name]:,.0f}", f"{packaged[name]:,.0f}", packaged[name] / release[name]]
+            for name in ("signed put, servers", "signed get, servers", "put", "lone put")]
+    return Result(table([f"Instructions, with {counts['compiler']}", "default build", "package", "relative"], rows))
+
+
 def engine(bench: Bench) -> Result:
-    """time of a put beside its floor; large values, two cores"""
-    def run(command: str, size: str) -> Any:
-        return bench.json(f"build/bench/{command} --json {bench.size(size, '--keys 4000 --seconds 0.1 --rounds 2')}")
-
-    def chain(options: str) -> Any:
-        return run(f"bench-chain --verify 1000 --floor-log 16 {options}", "--keys 100000 --seconds 0.3 --rounds 15")
-
-    puts = {name: chain(options) for name, options in {
-        "overwrite": "", "8 per packet": "--batch 8", "1 KiB": "--value 1024", "new key": "--kind new",
-        "with an expiry": "--kind expiring"}.items()}
-    rows = [[name, *(put[field] for put in puts.values())]
-            for name, field in [("ns", "ns_per_put"), ("relative to the floor", "correct_ratio")]]
+    """large values, reads from all replicas, and two cores"""
     large = [series(*(bench.json(f"build/bench/bench-cluster large --json --value {value} --mtu {mtu} " +
                                  bench.size("--seconds 0.4", "--keys 20 --seconds 0.1 --rounds 1"))["gb_per_s"]
                       for value in (16384, 1048576))) for mtu in (1500, 9000)]
-    alone = run("bench-cluster unloaded", "--keys 1000 --seconds 1 --rounds 20")
-    reads, cores = (run(f"bench-cluster {case}", "--keys 100000 --seconds 0.7") for case in ("reads", "workers"))
-    return Result(
-        f"{table(['Put', *puts], rows)}\n\n"
-        f"A lone put has a p50 / p99 of {series(alone['p50_ns'] / 1e3, alone['p99_ns'] / 1e3)} µs in the best round. "
-        f"Values of 16 KiB / 1 MiB pass at {large[0]} GB/s, and with an MTU of 9000 at {large[1]}.\n"
-        f"Three replicas serve {reads['ratio']:.1f} times the reads of the tail alone. {cores['cores']} cores do "
-        f"{cores['ratio']:.1f} times the puts of one if each packet stays on its core, "
-        f"else {cores['cross_ratio']:.1f}.")
+    size = bench.size("--keys 100000 --seconds 0.4", "--keys 4000 --seconds 0.1 --rounds 2")
+    reads, cores = ([bench.json(f"build/bench/bench-cluster {case} --json {size}") for _ in range(bench.size(3, 1))]
+                    for case in ("reads", "workers"))
+    return Result(table(["In one process", ""], [
+        ["GB/s with values of 16 KiB / 1 MiB", large[0]],
+        ["the same with an MTU of 9000", large[1]],
+        ["reads of three replicas, relative to the tail alone", spread([run["ratio"] for run in reads])],
+        ["puts of two cores, relative to one", spread([run["cross_ratio"] for run in cores])],
+        ["the same if each packet stays on its core", spread([run["ratio"] for run in cores])]]))
 
 
 def packets(bench: Bench) -> Result:
     """system calls and packets per put, counted on a virtual clock"""
-    small = {window: bench.json(f"build/bench/bench-syscalls --json --window {window}") for window in (1, 16, 256)}
-    size = bench.size("", "--nodes 4 --workers 2 --partitions 64")
-    large = {puts: bench.json(f"build/bench/bench-scale --json --puts {puts} {size}") for puts in (1, 4, 16)}
-    few = table(["Puts in flight, over sockets", "system calls per put", "packets per put"],
-                [[str(window), one["calls"], one["packets"]] for window, one in small.items()])
-    many = table(["Puts per worker every 5 µs", "packets per put", "bytes on the wire per put"],
-                 [[str(puts), one["packets"], one["bytes"]] for puts, one in large.items()])
-    return Result(f"{few}\n\nIn a large cluster, fewer puts share a packet. On ten nodes of 16 workers:\n\n{many}")
+    seen = {window: bench.json(f"build/bench/bench-syscalls --json --window {window}") for window in (1, 16, 256)}
+    return Result(table(["Puts in flight, over sockets", "system calls per put", "packets per put"],
+                        [[str(window), one["calls"], one["packets"]] for window, one in seen.items()]))

@@ -46,5 +46,5 @@ class Etcd(Servers):
                f"http://127.0.0.1:{self.port}/etcdserverpb.KV/Put")
         puts, servers, client = (new - old for new, old in zip(self.sample(), before))
         took = sorted(int(line.split("\t")[2]) for line in log.read_text().splitlines())
-        return {"rate": puts / seconds, "servers": servers / puts * 1e6, "client": client / puts * 1e6,
+        return {"rate": puts / seconds, "servers": servers / puts * 1e6, "cpu": (servers + client) / puts * 1e6,
                 "p50": took[len(took) // 2], "p99": took[len(took) * 99 // 100]}

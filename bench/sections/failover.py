@@ -3,6 +3,7 @@
 
 The faults need a router, so the section runs this file again in a network namespace of its own.
 """
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -23,7 +24,7 @@ Fault = Callable[[Patient], object]
 
 # Each with its name in bench-pauses.
 FAULTS: dict[str, tuple[str, Fault]] = {
-    "none": ("none-disk", lambda _: None),
+    "no fault": ("none-disk", lambda _: None),
     "a follower crashes": ("crash", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGKILL)),
     "a follower freezes": ("freeze", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGSTOP)),
     "the leader crashes": ("leader-crash", lambda it: os.kill(it.pids[it.leader], signal.SIGKILL)),
@@ -32,7 +33,9 @@ FAULTS: dict[str, tuple[str, Fault]] = {
     "a disk hangs": ("hung-disk", lambda it: it.slow_syncs(it.follower(1), 60000)),
     "a disk takes 50 ms per sync": ("slow-disk", lambda it: it.slow_syncs(it.follower(1), 50)),
     "a node is 20 ms late": ("late", lambda it: it.stack.enter_context(delayed(it.follower(1))))}
-ONLY_SIMULATED = {"a follower crashes, with `idle: poll`": "polling-crash",
+CRASHES = ("a follower crashes", "the leader crashes")  # the README shows them, so they get more trials
+ONLY_SIMULATED = {"the leader is 20 ms late": "leader-late",
+                  "a follower crashes, with `idle: poll`": "polling-crash",
                   "the leader crashes, with `idle: poll`": "polling-leader-crash",
                   "the leader of a pair crashes": "pair-leader-crash"}
 
@@ -44,17 +47,13 @@ def trials(patients: list[Patient], fault: Fault) -> tuple[str, float]:
         with patient:
             slowest.append(patient.puts(patient.bench.size(SICK_S, 1), lambda: fault(patient))[0])
             after.append(patient.puts(AFTER_S, lambda: None)[1])
-    return series(statistics.median(slowest), max(slowest)), statistics.median(after)
-
-
-def simulated(bench: Bench, name: str) -> str:
-    said = output(bench.build / "tests/cluster/bench-pauses", f"--trials={bench.size(20, 1)}", name)
-    return series(*map(float, said.splitlines()[-1].split()[1:3]))
+    pause = series(statistics.median(slowest), max(slowest)) if len(slowest) > 1 else number(slowest[0])
+    return pause, statistics.median(after)
 
 
 def percent_on_two_copies(bench: Bench, hosts: Hosts, rivals: int) -> str:
     """Of a cluster without a fault, beside so many processes that never sleep."""
-    seconds = bench.size(30, 1)
+    seconds = bench.size(10, 1)
     with Torc(bench, hosts) as torc:
         for _ in range(rivals):
             torc.spawn("bash", "-c", f"while ((SECONDS < {seconds + 10})); do :; done")
@@ -66,14 +65,14 @@ def percent_on_two_copies(bench: Bench, hosts: Hosts, rivals: int) -> str:
 
 def measure(bench: Bench, hosts: Hosts) -> str:
     rows: list[list[object]] = []
-    for words, (name, fault) in FAULTS.items():
-        torc = trials([Torc(bench, hosts) for _ in range(bench.size(20, 1))], fault)
-        etcd = trials([Etcd(bench, hosts) for _ in range(bench.size(3, 1))], fault)
-        rows.append([words, simulated(bench, name), torc[0], etcd[0], torc[1], etcd[1]])
+    for words, (_, fault) in FAULTS.items():
+        own, peer = bench.size((5, 3) if words in CRASHES else (3, 1), (1, 1))
+        torc = trials([Torc(bench, hosts) for _ in range(own)], fault)
+        etcd = trials([Etcd(bench, hosts) for _ in range(peer)], fault)
+        rows.append([words, f"{own} / {peer}", torc[0], etcd[0], torc[1], etcd[1]])
         print(*rows[-1][:4], sep=" | ", file=sys.stderr, flush=True)
-    rows += [[words, simulated(bench, name), "", "", "", ""] for words, name in ONLY_SIMULATED.items()]
     version = output(installed("etcd"), "--version").split()[2]
-    heads = ["Fault", "Slowest put: torc, simulated", "torc", f"etcd {version}", "Later p99: torc", "etcd"]
+    heads = ["Fault", "Trials: torc / etcd", "Slowest put: torc", f"etcd {version}", "Later p99: torc", "etcd"]
     alone, crowded = (percent_on_two_copies(bench, hosts, rivals) for rivals in (0, 16))
     return (f"{table(heads, rows)}\n\nWithout a fault, false suspicions left writes on two copies for "
             f"{alone} % of the time.\nBeside 16 processes that never sleep, it was {crowded} %.")
@@ -87,6 +86,18 @@ def failover(bench: Bench) -> Result:
     with running("unshare", *user, "--net", sys.executable, "-B", "-m", __name__, bench.build,
                  int(bench.quick), cwd=ROOT / "bench", stderr=None) as process:
         return Result(finish(process).strip())
+
+
+def pauses(bench: Bench) -> Result:
+    """the slowest put after each fault, in simulated time"""
+    def simulate(name: str) -> list[float]:
+        said = output(bench.build / "tests/cluster/bench-pauses", f"--trials={bench.size(20, 1)}", "--leases=2", name)
+        return list(map(float, said.splitlines()[-1].split()[1:3]))
+
+    names = {words: name for words, (name, _) in FAULTS.items()} | ONLY_SIMULATED
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        rows = [[words, *seen] for words, seen in zip(names, pool.map(simulate, names.values()))]
+    return Result(table(["Simulated fault", "Slowest put, ms: median", "worst"], rows))
 
 
 if __name__ == "__main__":

@@ -1,53 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What is built on keys: Redis's types, job queues, transactions, ordered logs and tables."""
-import csv
+"""What is built on keys: job queues, transactions, watches, ordered logs and tables."""
 import json
-import statistics
+import re
 import sys
 import time
 
-from sections.rig import (ROOT, RUNS, Bench, Failed, Result, ahead, ahead_in_runs, installed, number, output, ratios,
-                          spread, table)
+from sections.rig import ROOT, Bench, Failed, Result, ahead, number, output, table
 from sections.stores import Proxy, Resp, Torc, Valkey
 
-VALUE = "12345678"
-AT_ONCE = 500       # elements of a command that fills a collection
 JOBS = {"celery": 500, "rq": 100, "sidekiq": 4000}
-# redis-benchmark replaces __rand_int__ by a number of 12 digits.
-COMMANDS = [f"SET k:__rand_int__ {VALUE}", f"HSET hash __rand_int__ {VALUE}", "HGET hash __rand_int__",
-            f"LPUSH list {VALUE}", "RPOP list"]
 BYTES_PER_DOCUMENT = 800    # with its claim, and room for uneven partitions
-
-
-def fill_collections(store: Resp, elements: int) -> None:
-    for first in range(0, elements, AT_ONCE):
-        store.call("HSET hash" + "".join(f" {field:012} {VALUE}" for field in range(first, first + AT_ONCE)))
-        store.call("LPUSH list" + f" {VALUE}" * AT_ONCE)
-
-
-def command_rate(store: Resp, command: str, elements: int) -> float:
-    report = output(installed("redis-benchmark"), "-h", "127.0.0.1", "-p", store.ports[0], "-c", 50, "-P", 16,
-                    "-n", store.bench.size(100_000, 4000), "-r", elements, "--csv", *command.split())
-    return float(list(csv.DictReader(report.splitlines()))[-1]["rps"])
-
-
-def redis(bench: Bench) -> Result:
-    """collections through torc-redis, beside Valkey"""
-    elements = bench.size(1_000_000, 1000)
-    own: list[list[float]] = [[] for _ in COMMANDS]
-    peer: list[list[float]] = [[] for _ in COMMANDS]
-    with Torc(bench, bench.size(512, 64), partitions=4) as torc, Proxy(torc) as proxy, Valkey(bench) as valkey:
-        fill_collections(proxy, elements)
-        fill_collections(valkey, elements)
-        for _ in range(bench.size(RUNS, 2)):
-            for index, command in enumerate(COMMANDS):
-                own[index].append(command_rate(proxy, command, elements))
-                peer[index].append(command_rate(valkey, command, elements))
-    names = [f"`{command.split()[0]}`" for command in COMMANDS]
-    rates = table(["Commands/s", *names], [[proxy.name, *(statistics.median(runs) for runs in own)],
-                                           [valkey.name, *(statistics.median(runs) for runs in peer)],
-                                           ["relative to Valkey", *map(spread, map(ratios, own, peer))]])
-    return Result(f"{rates}\n\n" + ahead_in_runs("Valkey", {"rate": dict(zip(names, map(ratios, peer, own)))}))
 
 
 def job_rate(store: Resp, name: str) -> float:
@@ -100,20 +62,37 @@ def large(bench: Bench) -> Result:
     return Result(table(["One transaction that writes", "seconds", "time relative to separate batches"], rows))
 
 
+def counted_trips(bench: Bench, test: str, cases: str) -> list[list[str]]:
+    """A test of trips prints a line for each case. Returns a row for those that match the pattern
+    `cases`, whose one group is the row's label."""
+    found = re.findall(rf"(?m)^trips: {cases}: (\d+) (\d+)$", output(*bench.words(test)))
+    if not found:
+        raise Failed(f"{test} prints no trips for '{cases}'")
+    return [[label, f"{p50} / {p99}"] for label, p50, p99 in found]
+
+
+def trips(bench: Bench) -> Result:
+    """network trips until a watcher or a blocked pop has a change"""
+    return Result(table(["Trips until", "p50 / p99"], [
+        *counted_trips(bench, "build/tests/cluster/test-trips trips:watches", "until (a watcher has a change)"),
+        *counted_trips(bench, "build/tests/redis/cluster-redis-trips", "until (a blocked pop has an element)")]))
+
+
 def log(bench: Bench) -> Result:
-    """an ordered log beside libraft"""
+    """an ordered log beside libraft, and how far its readers are behind"""
+    behind = counted_trips(bench, "build/tests/cluster/test-log-follow", r"until another .* at ([\d,]+) entries/s")
     seen = bench.json("bench/log --json --build build --entries " + bench.size("64000", "12800 --rounds 1"))
     cpu, counts = seen["cpu_us"], seen["instructions"]
-    cases = {"sockets": "torc, sockets", "sockets, eager": "the same, with eager readers",
-             "one thread": "torc in one thread, without a driver", "libraft": "libraft, with its log on tmpfs"}
+    cases = {"sockets": "torc, sockets", "one thread": "torc in one thread, without a driver",
+             "libraft": "libraft, with its log on tmpfs"}
     rows = [[words, *(by[name] for by in cpu.values())] for name, words in cases.items()]
     heads = ["CPU of all processes per entry, µs", *(f"{window} in flight" for window in cpu)]
+    verdict = ahead("libraft", {"CPU": {f"{window} in flight": (by["sockets"], by["libraft"])
+                                        for window, by in cpu.items()}})
     return Result(
-        f"{table(heads, rows)}\n\n"
-        f"Workers run {counts['no reader']:,} instructions per entry, {counts['two readers']:,} with two readers, and "
-        f"{counts['two readers, eager']:,} if those are eager. " +
-        ahead("libraft", {"CPU": {f"{name}, {window} in flight": (by[name], by["libraft"])
-                                  for window, by in cpu.items() for name in by}}))
+        f"{table(heads, rows)}\n\n{table(['Entries/s', 'p50 / p99 of the trips to a reader'], behind)}\n\n"
+        f"Workers run {counts['no reader']:,} instructions per entry, and {counts['two readers']:,} with two readers.\n"
+        f"Over sockets, {verdict}")
 
 
 def tables(bench: Bench) -> Result:
@@ -124,8 +103,12 @@ def tables(bench: Bench) -> Result:
                                  torc.folder / "sqlite"))
     own, peer = seen["torc"], seen["sqlite"]
     calls = {"find_one": "`findOne`", "insert": "`insertOne`", "insert_unique": "with a unique index",
-             "update_one": "`updateOne`", "find": "`find` of 20"}
-    rows = [[name, *(one[field] for field in [*calls, "bytes"])] for name, one in [("torc", own), ("SQLite", peer)]]
-    return Result(table([f"Calls/s, {count:,} documents", *calls.values(), "bytes per document"], rows) + "\n\n" +
+             "update_one": "`updateOne`"}
+    rows = [[name, *(one[call] for call in calls), 1e6 / one["find"], one["bytes"]]
+            for name, one in [("torc", own), ("SQLite", peer)]]
+    heads = [f"{count:,} documents", *(f"{name}, calls/s" for name in calls.values()),
+             "one `find` of 20, mean µs", "bytes per document"]
+    return Result(table(heads, rows) + "\n\n" +
                   ahead("SQLite", {"rate": {name: (1 / own[call], 1 / peer[call]) for call, name in calls.items()},
+                                   "the latency of `find`": {"of 20": (1 / own["find"], 1 / peer["find"])},
                                    "size": {"one replica": (own["bytes"], peer["bytes"])}}))

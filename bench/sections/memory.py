@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Bytes per key of one server. A node takes its memory at its start, so it is filled until it is full."""
+"""The memory of a node. It takes its memory at its start, so it is filled until it is full."""
 import json
 import math
+import re
+from pathlib import Path
 from typing import Any
 
-from sections.rig import Bench, Failed, Result, ahead, number, output, table
+from sections.rig import Bench, Failed, Result, ahead, output, table
 from sections.stores import Store, Torc, Valkey
 
 SIZES = [(8, 8), (16, 64), (20, 100)]
@@ -49,8 +51,41 @@ def memory(bench: Bench) -> Result:
     rows = [[name, keys, *growth.get(name, ("", "")), *whole[name]] for name, keys in counts.items()]
     heads = ["Bytes of key + value", "keys",
              *(f"{what} per key: {store}" for what in ("growth", "RSS") for store in ("torc", valkey.name))]
-    engine = bench.json("build/bench/bench-cluster keys --json --value 8 --seconds 0.01 --keys " +
-                        bench.size("10000000", "4000"))
-    return Result(f"{table(heads, rows)}\n\n{ahead('Valkey', {'growth': growth, 'RSS': whole})} "
-                  f"The engine alone, sized for one client and {engine['keys']:,.0f} keys of 8 + 8, takes "
-                  f"{number(engine['bytes_a_key'])} bytes per key.")
+    return Result(f"{table(heads, rows)}\n\n{ahead('Valkey', {'growth': growth, 'RSS': whole})}")
+
+
+class Boxes(Torc):
+    PORT = 27600    # workers need consecutive ports, so these are below those that the kernel hands out
+    timers = {"heartbeat": "40ms", "lease": "2s"}
+
+    def __init__(self, bench: Bench, workers: int, largest: str) -> None:
+        super().__init__(bench, 64, nodes=2, partitions=8)
+        self.workers = workers
+        self.addresses = [f"127.0.0.1:{self.PORT + node * workers}" for node in range(self.nodes)]
+        self.seed = ",".join(self.addresses)
+        if largest:
+            self.memory["largest_value"] = largest
+
+    def anonymous_mib(self) -> float:
+        """Of the larger node."""
+        texts = [Path(f"/proc/{pid}/status").read_text() for pid in self.pids]
+        return max(int(re.findall(r"RssAnon:\s+(\d+)", text)[0]) for text in texts) / 1024
+
+    def load(self, flows: int) -> None:
+        self.torc("load", "--keys", flows, "--value", 20, "--window", 1024)
+
+
+def box(bench: Bench) -> Result:
+    """the memory of a pair's box, with and without memory.largest_value"""
+    flows, rows = bench.size(800_000, 8000), []
+    for workers, largest in (1, ""), (1, "256B"), (8, ""), (8, "256B"):
+        with Boxes(bench, workers, largest) as pair:
+            empty = pair.anonymous_mib()
+            pair.load(flows)
+            pair.kill_last()
+            pair.wait("the loss of a box", lambda: not pair.is_whole())
+            pair.start_node(2)
+            pair.load(flows // 4)
+            pair.wait_whole()
+            rows.append([str(workers), largest or "not set", empty, pair.anonymous_mib()])
+    return Result(table(["Workers", "`largest_value`", "At the start, MiB", "After a copy, MiB"], rows, texts=0))

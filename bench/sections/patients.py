@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from sections.hosts import Hosts, address
-from sections.rig import Bench, Failed, Servers, finish, installed, output, running
+from sections.rig import SHIPPED, Bench, Failed, Servers, finish, installed, output, running
 
 NODES = range(3)
 CLIENT = 3      # the host of torc's client
@@ -45,8 +45,7 @@ class Torc(Patient):
     def start(self) -> None:
         keys = self.folder / "keys"
         output(self.bench.build / "tools/torc", "key", "new", "--protect", "sign", keys)
-        cluster = {"name": "page", "partitions": self.PARTITIONS, "durability": "disk",
-                   "min_members": 2, "max_lag": "auto",
+        cluster = {"name": "page", "partitions": self.PARTITIONS, "durability": "disk", **SHIPPED,
                    "members": [{"id": i + 1, "name": f"n{i + 1}", "address": address(i)} for i in NODES]}
         for node in NODES:
             file = self.folder / f"n{node}.yaml"

@@ -4,7 +4,7 @@ import math
 import statistics
 from typing import Any
 
-from sections.rig import RUNS, Bench, Result, number, ratios, spread, table
+from sections.rig import Bench, Result, number, ratios, spread, table
 
 LOADS = {"put": "put", "get": "get", "mix": "half reads, hot keys"}
 CLIENTS = {"with the cluster's key": "", "with an account": "--account"}
@@ -33,7 +33,8 @@ def link_cells(servers: Runs, load: str) -> list[Any]:
     """A link is full when its busier direction is. Packets and bytes are the same in each run."""
     counts, call_ns = servers[0][load], statistics.median(times(servers, load))
     wire_bytes = max(counts["bytes_in"], counts["bytes_out"])
-    return [counts["packets"], wire_bytes, *(str(workers_to_fill(gbit, wire_bytes, call_ns)) for gbit in LINKS_GBIT)]
+    return [counts["packets"], counts["bytes_in"], counts["bytes_out"],
+            *(str(workers_to_fill(gbit, wire_bytes, call_ns)) for gbit in LINKS_GBIT)]
 
 
 def replay(bench: Bench) -> Result:
@@ -43,7 +44,7 @@ def replay(bench: Bench) -> Result:
 
     servers: dict[str, Runs] = {name: [] for name in CLIENTS}
     client: dict[str, Runs] = {name: [] for name in CLIENTS}
-    for _ in range(bench.size(RUNS, 1)):
+    for _ in range(bench.size(3, 1)):
         for name, option in CLIENTS.items():
             servers[name].append(run(option, *LOADS))
             client[name].append(run(option, "--client --keys 20000", *LOADS))     # the servers' keys cost it nothing
@@ -52,7 +53,7 @@ def replay(bench: Bench) -> Result:
                   [[name if load == "put" else "", call, *cost_cells(servers[name], client[name], load)]
                    for name in CLIENTS for load, call in LOADS.items()], 2)
     usual = servers["with an account"]
-    links = table(["Call, with an account", "packets", "bytes on the wire",
+    links = table(["Call, with an account", "packets", "bytes into the nodes", "bytes out of them",
                    *(f"workers that fill {gbit} GbE (calculated)" for gbit in LINKS_GBIT)],
                   [[call, *link_cells(usual, load)] for load, call in LOADS.items()])
     returned = run("--failures 1 --keys 1000")

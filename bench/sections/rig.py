@@ -19,6 +19,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "torc")
 PATIENCE_S = 90
 RUNS = 5    # behind a ratio with a spread
+SHIPPED = {"min_members": 2, "max_lag": "auto"}     # the settings of a new cluster of three
 T = TypeVar("T")
 Figures = dict[str, float]
 

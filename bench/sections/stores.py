@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The stores that bench-drive loads, as processes on this machine."""
+import contextlib
 import json
 import os
 import socket
+import threading
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
-from sections.rig import PATIENCE_S, ROOT, Bench, Failed, Figures, Servers, free_ports, installed, output
+from sections.rig import PATIENCE_S, ROOT, SHIPPED, Bench, Failed, Figures, Servers, free_ports, installed, output
 
 PIPELINED: dict[str, Any] = {"clients": 50, "window": 16, "together": 1}
 
@@ -16,6 +20,14 @@ def checked(said: str) -> Figures:
     if figures["failed"]:
         raise Failed(f"calls failed: {said}")
     return figures
+
+
+def lag_note(runs: Iterable[Figures]) -> str:
+    """A run is *whole* if no replica lagged. Otherwise torc has done less work than its peer."""
+    whole = [bool(run["whole"]) for run in runs if "whole" in run]
+    if all(whole):
+        return "No replica of torc lagged in these runs."
+    return f"**A replica of torc lagged** in {whole.count(False)} of its {len(whole)} runs with `torcd`."
 
 
 class Store(Servers):
@@ -31,33 +43,63 @@ class Store(Servers):
     def fill(self, keys: int, **load: object) -> Figures:
         return self.drive(keys=keys, calls=keys, draw="turn", clients=4, window=256, **load)
 
+    def watched(self, run: Callable[[], Figures]) -> Figures:
+        """A store whose replicas can lag adds to the figures whether the run was whole."""
+        return run()
+
+    def measure(self, **load: object) -> Figures:
+        return self.watched(lambda: self.drive(**load))
+
 
 class Torc(Store):
+    """Nodes that sign their packets. While they run, the programs that we start get their key file."""
     name = "torc, sockets"
+    workers = 1
+    # As in the polled rig. max_lag is then 250 ms, so a node that waits for a core stays in its chains.
+    timers = {"heartbeat": "40ms", "lease": "10s"}
 
     def __init__(self, bench: Bench, mib: int = 256, nodes: int = 3, partitions: int = 64, disk: bool = False,
                  spare_partitions: int = 0, limit: str = "kv") -> None:
         super().__init__(bench)
         self.nodes, self.partitions = nodes, partitions
         self.memory = {limit: f"{mib}MiB", "partitions": spare_partitions}
-        self.cluster = {"name": "page", "partitions": partitions, "replicas": nodes, "lease": "1s",
-                        "durability": "disk" if disk else "memory"}
+        self.cluster = {"name": "page", "partitions": partitions, "replicas": nodes, **self.timers,
+                        "durability": "disk" if disk else "memory", **(SHIPPED if nodes == 3 else {})}
         self.addresses = [f"127.0.0.1:{port}" for port in free_ports(nodes + 1, socket.SOCK_DGRAM)]
         self.seed = ",".join(self.addresses[:nodes])
-        self.target = {"seed": self.seed}
 
-    def start_node(self, node: int, *prefix: object, **more: object) -> Path:
-        members = [{"id": i + 1, "name": f"n{i + 1}", "address": address}
+    def start_node(self, node: int) -> Path:
+        members = [{"id": i + 1, "name": f"n{i + 1}", "address": address, "workers": self.workers}
                    for i, address in enumerate(self.addresses[:max(node, self.nodes)])]
         file = self.folder / f"n{node}.yaml"
         file.write_text(json.dumps({"node": node, "data_dir": f"{self.folder}/d{node}", "memory": self.memory,
-                                    "cluster": {**self.cluster, "members": members}, **more}))
-        return self.spawn(*prefix, self.bench.build / "tools/torcd", "--config", file)
+                                    "cluster": {**self.cluster, "members": members}}))
+        return self.spawn(self.bench.build / "tools/torcd", "--config", file)
 
     def start(self) -> None:
+        keys = self.folder / "keys"     # nodes find it beside their configuration
+        output(self.bench.build / "tools/torc", "key", "new", "--protect", "sign", keys)
+        self.stack.enter_context(mock.patch.dict(os.environ, TORC_KEYS=str(keys)))
+        self.target = {"seed": self.seed, "sign": keys}
         for node in range(1, self.nodes + 1):
             self.start_node(node)
-        self.wait("its chains", lambda: self.ask("status").get("chains.full") == self.partitions)
+        self.wait_whole()
+
+    def status(self) -> Any:
+        return json.loads(self.torc("status", "--json"))
+
+    def is_whole(self) -> bool:
+        status = self.status()
+        return bool(status.get("chains.full", 0) >= self.partitions and status["chains.short"] == 0)
+
+    def wait_whole(self) -> None:
+        self.wait("all its replicas", self.is_whole)
+
+    def watched(self, run: Callable[[], Figures]) -> Figures:
+        self.wait_whole()
+        before, figures, after = self.status(), run(), self.status()
+        calm = all(before.get(name) == after.get(name) for name in ("live.lags", "cluster.term", "chains.short"))
+        return figures | {"whole": calm}
 
     def torc(self, *words: object) -> str:
         return output(self.bench.build / "tools/torc", *words, "--seed", self.seed, "--timeout", PATIENCE_S)
@@ -68,35 +110,13 @@ class Torc(Store):
                                  "--json", "--seed", self.seed))
 
 
-class Bypass(Torc):
-    """Nodes and client have memif ports, which bench-switch joins. The client polls, so it has the first core."""
+class Polled(Store):
+    """Polling processes with DPDK ports. They need all cores, so each run starts, fills and ends its own."""
     name = "torc, DPDK"
-    SUBNET = "10.77.0"      # exists only in the switch
 
-    def port(self, host: int, role: str) -> str:
-        return (f"net_memif{host},role={role},id={host},socket={self.folder}/memif,socket-abstract=no,"
-                f"mac=02:00:00:00:{int(role == 'server'):02}:{host:02}")
-
-    def start(self) -> None:
-        cores = ",".join(map(str, sorted(os.sched_getaffinity(0))[1:] or os.sched_getaffinity(0)))
-        hosts = range(1, self.nodes + 2)
-        self.addresses = [f"{self.SUBNET}.{host}" for host in hosts]
-        self.target = {"seed": self.addresses[0], "device": self.port(hosts[-1], "client"),
-                       "address": f"{self.addresses[-1]}/24"}
-        switch = self.spawn(self.bench.build / "bench/bench-switch", "--lcores", f"0@({cores})", "--no-huge",
-                            "--no-shconf", "--no-pci", "--no-telemetry", "-m", 64, f"--file-prefix=torc-{os.getpid()}",
-                            *(f"--vdev={self.port(host, 'server')}" for host in hosts))
-        self.pids.clear()   # it stands in for cards and cables
-        self.wait("its switch", lambda: "ready" in switch.read_text())
-        logs = [self.start_node(node, "taskset", "-c", cores,
-                                net={"driver": "dpdk", "dpdk": {"device": self.port(node, "client")}})
-                for node in hosts[:-1]]
-        self.wait("its nodes", lambda: all("serving" in log.read_text() for log in logs))
-
-    def command(self, **load: Any) -> list[object]:
-        """A port has one client, which gets the windows of all."""
-        load |= {"clients": 1, "window": load["clients"] * load["window"], "together": 0}
-        return ["taskset", "-c", min(os.sched_getaffinity(0)), *super().command(**load)]
+    def command(self, **load: object) -> list[object]:
+        return [self.bench.build / "bench/polled/bench-drive-polled",
+                *(f"{name}={value}" for name, value in load.items())]
 
 
 class Resp(Store):
@@ -131,11 +151,16 @@ class Proxy(Resp):
         self.pids += self.nodes.pids
         self.wait("its first reply", lambda: self.call("DEL none"))
 
+    def watched(self, run: Callable[[], Figures]) -> Figures:
+        return self.nodes.watched(run)
+
 
 class Valkey(Resp):
     """A primary and its replicas. A write is answered when it is as safe as one of torc."""
     name = "Valkey"
     options: tuple[object, ...] = ()
+    confirms = True     # False: it answers without waiting for its replicas
+    PROMPT_S = 0.01
 
     def __init__(self, bench: Bench, nodes: int = 3, disk: bool = False) -> None:
         super().__init__(bench)
@@ -161,7 +186,19 @@ class Valkey(Resp):
         self.start_server()
         self.name += " " + self.info("server")["valkey_version"]
         self.target = {"port": self.ports[0]}
-        for replicas in range(1, self.nodes):
+        for _ in range(1, self.nodes):
             self.start_server()
             self.replicate()
-            self.target["confirm"] = f"WAITAOF 1 {replicas} 0" if self.disk else f"WAIT {replicas} 0"
+        if self.confirms and self.nodes > 1:
+            self.target["confirm"] = f"{'WAITAOF 1' if self.disk else 'WAIT'} {self.nodes - 1} 0"
+        if self.confirms and self.disk:
+            ended = threading.Event()
+            self.stack.callback(ended.set)
+            threading.Thread(target=self.prompt_replicas, args=(ended,), daemon=True).start()
+
+    def prompt_replicas(self, ended: threading.Event) -> None:
+        """A replica reports its syncs once a second, or when a client begins to wait. So if all clients
+        are in WAITAOF, as at the end of each run, they would stall. This keeps beginning to wait."""
+        while not ended.wait(self.PROMPT_S):
+            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.ports[0])) as link:
+                link.sendall(f"WAIT {self.nodes} 0\r\n".encode())

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from sections.calls import MAIN
+from sections.calls import YCSB
 from sections.rig import Bench, Failed, Figures, Result, ahead, finish, installed, medians, running, series
 from sections.rig import table
 from sections.stores import PIPELINED, Store, Torc, Valkey, checked
@@ -126,19 +126,19 @@ def valkey_compaction(valkey: Valkey, _: int) -> Iterator[float]:
 
 IN_MEMORY: dict[str, list[Work]] = {
     "at rest": [rest, rest], "backup": [torc_backup, valkey_backup], "mass expiry": [torc_expiry, valkey_expiry],
-    "eviction": [torc_eviction, valkey_eviction], "division": [torc_division], "join": [torc_join, valkey_join]}
+    "eviction": [torc_eviction, valkey_eviction], "split": [torc_division], "join": [torc_join, valkey_join]}
 ON_DISK: dict[str, list[Work]] = {"on disk, at rest": [rest, rest], "compaction": [torc_compaction, valkey_compaction]}
 
 
 def capacity(store: Store, keys: int) -> float:
     store.fill(keys)
-    return store.drive(keys=keys, warmup=0.3, seconds=1, **PIPELINED, **MAIN["YCSB A"])["rate"]
+    return store.drive(keys=keys, warmup=0.3, seconds=1, **PIPELINED, **YCSB["YCSB A"])["rate"]
 
 
 def during(store: Store, work: Work, keys: int, rate: float) -> Figures:
     parts = work(store, keys)
     due = next(parts) or time.time() + WARMUP_S
-    with running(*store.command(keys=keys, rate=rate, cued=1, **OPEN, **MAIN["YCSB A"])) as load:
+    with running(*store.command(keys=keys, rate=rate, cued=1, **OPEN, **YCSB["YCSB A"])) as load:
         time.sleep(max(0, due - time.time()))
         if load.poll() is not None:
             raise Failed(f"the load ended early: {finish(load)}")
@@ -155,7 +155,8 @@ def tail(bench: Bench) -> Result:
                 Valkey(bench, disk=disk) as valkey:
             rates.append(min(capacity(torc, keys), capacity(valkey, keys)) / bench.size(2, 10))
             for name, work in works.items():
-                seen[name] = [during(store, own, keys, rates[-1]) for store, own in zip((torc, valkey), work)]
+                seen[name] = [store.watched(lambda: during(store, own, keys, rates[-1]))
+                              for store, own in zip((torc, valkey), work)]
                 cells = [cell for one, calm in zip(seen[name], seen[next(iter(works))]) for cell in
                          (series(*(one[p] for p in PERCENTILES)), one["p99"] / calm["p99"], one["seconds"])]
                 rows.append([name, rates[-1], *cells, *[""] * (6 - len(cells))])
@@ -163,6 +164,8 @@ def tail(bench: Bench) -> Result:
                               for head in (f"{name}: p50 / p99 / p99.9 µs", "p99 relative to rest", "seconds"))]
     verdict = ahead("Valkey", {p: {name: (both[0][p], both[1][p]) for name, both in seen.items() if len(both) == 2}
                                for p in PERCENTILES})
+    if lagged := [name for name, both in seen.items() if not both[0]["whole"]]:
+        verdict += f"\nA replica of torc lagged during these rows, or their preparation: {'; '.join(lagged)}."
     return Result(f"{table(heads, rows)}\n\n{verdict}")
 
 
@@ -201,6 +204,6 @@ def curve(bench: Bench) -> Result:
                 points = curves[store.name]
                 if len(points) < 3 or points[-1]["rate"] > 0.95 * points[-1]["offered"]:    # until it falls behind
                     rounds = [store.drive(keys=keys, rate=share * most, warmup=0.1, seconds=0.5, **OPEN,
-                                          **MAIN["YCSB A"]) for _ in range(bench.size(3, 1))]
+                                          **YCSB["YCSB A"]) for _ in range(bench.size(3, 1))]
                     points.append(medians(rounds) | {"offered": share * most})
     return Result("![Latency of torc and Valkey against load](latency.svg)", files={"latency.svg": picture(curves)})

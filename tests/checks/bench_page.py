@@ -12,6 +12,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "bench"))
 from sections.replay import link_cells  # noqa: E402
 from sections.rig import Bench, Failed, Result, ahead, ahead_in_runs, output, ratios, spread  # noqa: E402
+from sections.stores import lag_note  # noqa: E402
 
 page = runpy.run_path(str(ROOT / "bench/page"))
 TEXT = (ROOT / page["PAGE"]).read_text(encoding="utf-8")
@@ -19,7 +20,7 @@ TEXT = (ROOT / page["PAGE"]).read_text(encoding="utf-8")
 
 class Page(unittest.TestCase):
     def test_it_has_each_section_once(self):
-        self.assertCountEqual([block[1] for block in page["BLOCK"].finditer(TEXT)], page["SECTIONS"])
+        self.assertCountEqual([block[1] for block in page["BLOCK"].finditer(TEXT)], ["results", *page["SECTIONS"]])
 
     def test_only_the_block_changes_and_each_keeps_its_machine(self):
         frame = "Machine: {}\n<!-- bench/page a on X -->\n1 <!-- end -->\n<!-- bench/page b{} -->\n{} <!-- end -->\nz"
@@ -40,18 +41,24 @@ class Page(unittest.TestCase):
             text = Path(folder, page["PAGE"]).read_text(encoding="utf-8")
         self.assertEqual([word in text for word in ("<kept>", "<old>", "<new>")], [True, False, True])
 
-    def test_the_readme_has_the_figures_of_the_page(self):
+    def test_the_readme_and_the_results_have_the_figures_of_the_page(self):
         with tempfile.TemporaryDirectory() as folder:
-            page["write_readme"](Path(folder))
-            for name in "README.md", "docs/reference/throughput.svg":
+            page["write_headlines"](Path(folder))
+            for name in "README.md", page["PAGE"], "docs/reference/throughput.svg":
                 self.assertEqual(Path(folder, name).read_bytes(), (ROOT / name).read_bytes(), "run bench/page --readme")
 
     def test_figures_are_found_by_row_and_column(self):
-        headline = page["headline"]
-        block = "| Load | Store | p50 / p99 |\n|---|\n| a | Y | 1 / 2 |\n| b | X | 3 / 4 |\n|  | Y 1.0 | 5 / 6,000 |\n"
-        self.assertEqual(headline.figure(headline.row(block, "b", "Y"), "p50", 1), 6000)
+        figure = page["headline"].figure
+        block = ("| Load | Store | rate |\n|---|\n| x 16 | Y | 1 |\n| x 1 | X | 2 |\n|  | Y 1.0 | 3,000 |\n\n"
+                 "| Load | gain |\n|---|\n| x 1 | 5 (4 to 6) |\n")
+        self.assertEqual(figure(block, "rate", "x 1", "Y"), "3,000")
+        self.assertEqual(figure(block, "gain", "x 1"), "5")
         with self.assertRaises(Failed):
-            headline.headline({"calls": block}, {})
+            figure(block, "gain", "x 16")
+
+    def test_runs_with_a_lagging_replica_are_reported(self):
+        self.assertIn("in 1 of its 2 runs", lag_note([{"whole": True}, {"whole": False}, {"rate": 1}]))
+        self.assertIn("No replica", lag_note([{"whole": True}, {"rate": 1}]))
 
     def test_a_peer_is_ahead_where_it_costs_less(self):
         self.assertEqual(ahead("P", {"CPU": {"a": (2, 1), "b": (1, 2)}, "p99": {"a": (1, 1)}}),
@@ -67,7 +74,7 @@ class Page(unittest.TestCase):
         """A million calls per second of 500 bytes are 4 Gbit/s."""
         runs = [{"get": {"packets": 2, "bytes_in": 100, "bytes_out": 500, "ns": {"total": ns}}}
                 for ns in (900, 5000, 1000)]
-        self.assertEqual(link_cells(runs, "get"), [2, 500, "7", "25"])
+        self.assertEqual(link_cells(runs, "get"), [2, 100, 500, "7", "25"])
 
 
 if __name__ == "__main__":
