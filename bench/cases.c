@@ -18,7 +18,6 @@ static const char cases_help[] =
     "usage: bench-cluster CASE [OPTION...]\n\n"
     "Measures clients and three nodes in one process, over DPDK's ring ports.\n\n"
     "  reads     reads answered by all replicas, compared with the tail alone\n"
-    "  unloaded  one put at a time, from the call to its answer\n"
     "  swap      puts while the ring changes under full load, compared with no changes\n"
     "  workers   one worker for each node on one core, compared with more workers on more cores\n"
     "  keys      one node filled with keys: memory for each key\n"
@@ -78,7 +77,6 @@ static const struct {
     bool (*run)(const struct cases_options *options);
 } cases[] = {
     {"reads", case_reads},
-    {"unloaded", case_unloaded},
     {"swap", case_swap},
     {"workers", case_workers},
     {"keys", case_keys},

@@ -29,7 +29,6 @@ struct cases_options {
 
 /* Each false, with a line on stderr, if it could not be measured. */
 bool case_reads(const struct cases_options *options);
-bool case_unloaded(const struct cases_options *options);
 bool case_swap(const struct cases_options *options);
 bool case_workers(const struct cases_options *options);
 bool case_keys(const struct cases_options *options);

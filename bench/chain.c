@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * bench-chain: what a replicated put costs beside the floor under it, both in one process, in
- * turns, so that whatever else the machine does falls on both.
+ * bench-chain: what a replicated put costs, with a client and three nodes in one thread.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "bench/floor.h"
 #include "bench/load.h"
 #include "bench/options.h"
 #include "drivers/net/dpdk/dpdk_eal.h"
@@ -18,17 +16,13 @@
 
 /* What one round measured. */
 struct chain_round {
-    double wire_ns; /* a put */
-    double store_ns;
-    double correct_ns;
-    double engine_ns;
+    double engine_ns;  /* a put */
     double protect_ns; /* of that, more than without --protect */
     struct load_result engine;
 };
 
 struct chain_bench {
     struct options options;
-    struct floor *floor;
     struct cluster *cluster;
     struct load *load;
     struct chain_round round[CHAIN_ROUNDS_MAX];
@@ -57,11 +51,6 @@ static struct load_mix chain_mix(const struct options *options)
 static bool chain_prepare(struct chain_bench *bench)
 {
     const struct options *options = &bench->options;
-    const char *why = "";
-    const struct floor_config floor = {.value_bytes = options->value_bytes,
-        .batch = options->batch,
-        .keys = options->keys,
-        .log_bytes = (uint64_t)options->floor_log_mib << 20};
     const uint32_t expiring = options->beside == BESIDE_EXPIRING ? options->keys / 8 + 1 : 0;
     const uint32_t prepared = options->beside == BESIDE_PREPARED ? 4 * options->partitions : 0;
     const uint64_t added =
@@ -87,11 +76,6 @@ static bool chain_prepare(struct chain_bench *bench)
         .service = options->service || options->beside == BESIDE_SERVICE,
         .service_bucket = options->beside == BESIDE_SERVICE,
         .step_ns = options->loops != 0 ? 1000 : 0};
-    bench->floor = floor_create(&floor, &why);
-    if (bench->floor == NULL) {
-        (void)fprintf(stderr, "bench-chain: floor: %s\n", why);
-        return false;
-    }
     bench->cluster = cluster_start(&cluster);
     bench->load = bench->cluster != NULL ? load_create(&bench->cluster->core[0]) : NULL;
     if (bench->load == NULL)
@@ -132,13 +116,6 @@ static bool chain_measure(struct chain_bench *bench, struct chain_round *round)
 {
     const struct options *options = &bench->options;
     double seconds = options->loops != 0 ? 0 : options->seconds / options->rounds;
-    round->wire_ns = floor_run(bench->floor, FLOOR_WIRE, seconds, options->loops);
-    round->store_ns = floor_run(bench->floor, FLOOR_STORE, seconds, options->loops);
-    round->correct_ns = floor_run(bench->floor, FLOOR_CORRECT, seconds, options->loops);
-    if (round->wire_ns < 0 || round->store_ns < 0 || round->correct_ns < 0) {
-        (void)fprintf(stderr, "bench-chain: floor: an entry came damaged\n");
-        return false;
-    }
     if (!load_run(bench->load, chain_turns(options) != 0 ? 0 : seconds, chain_turns(options),
             &round->engine))
         return false;
@@ -170,36 +147,6 @@ static double chain_protect(const struct chain_round *round)
     return round->protect_ns;
 }
 
-static double chain_wire(const struct chain_round *round)
-{
-    return round->wire_ns;
-}
-
-static double chain_store(const struct chain_round *round)
-{
-    return round->store_ns;
-}
-
-static double chain_correct(const struct chain_round *round)
-{
-    return round->correct_ns;
-}
-
-static double chain_ratio(const struct chain_round *round)
-{
-    return round->engine_ns / round->wire_ns;
-}
-
-static double chain_store_ratio(const struct chain_round *round)
-{
-    return round->engine_ns / round->store_ns;
-}
-
-static double chain_correct_ratio(const struct chain_round *round)
-{
-    return round->engine_ns / round->correct_ns;
-}
-
 /* ---- the report ---- */
 
 static struct load_result chain_sum(const struct chain_bench *bench)
@@ -219,12 +166,8 @@ static struct load_result chain_sum(const struct chain_bench *bench)
 static void chain_print_rounds(const struct chain_bench *bench)
 {
     (void)printf("  \"round\": [");
-    for (uint32_t i = 0; i < bench->options.rounds; i++) {
-        const struct chain_round *round = &bench->round[i];
-        (void)printf("%s\n    {\"ns_per_put\": %.1f, \"floor_ns_per_put\": %.1f, "
-                     "\"store_floor_ns_per_put\": %.1f, \"correct_floor_ns_per_put\": %.1f}",
-            i > 0 ? "," : "", round->engine_ns, round->wire_ns, round->store_ns, round->correct_ns);
-    }
+    for (uint32_t i = 0; i < bench->options.rounds; i++)
+        (void)printf("%s\n    {\"ns_per_put\": %.1f}", i > 0 ? "," : "", bench->round[i].engine_ns);
     (void)printf("\n  ]\n");
 }
 
@@ -250,12 +193,6 @@ static void chain_print_json(const struct chain_bench *bench)
     (void)printf("  \"packets_per_put\": %.3f,\n", (double)sum.packets / (double)sum.calls);
     (void)printf("  \"requests_per_packet\": %.2f,\n",
         sum.requests_packets == 0 ? 0 : (double)sum.calls / (double)sum.requests_packets);
-    (void)printf("  \"floor_ns_per_put\": %.1f,\n", chain_median(bench, chain_wire));
-    (void)printf("  \"store_floor_ns_per_put\": %.1f,\n", chain_median(bench, chain_store));
-    (void)printf("  \"correct_floor_ns_per_put\": %.1f,\n", chain_median(bench, chain_correct));
-    (void)printf("  \"ratio\": %.3f,\n", chain_median(bench, chain_ratio));
-    (void)printf("  \"store_ratio\": %.3f,\n", chain_median(bench, chain_store_ratio));
-    (void)printf("  \"correct_ratio\": %.3f,\n", chain_median(bench, chain_correct_ratio));
     (void)printf("  \"retries\": %llu,\n", (unsigned long long)sum.retries);
     (void)printf("  \"lost_packets\": %llu,\n", (unsigned long long)lost);
     (void)printf("  \"verified_keys\": %u,\n", options->verify);
@@ -270,7 +207,8 @@ static void chain_print_text(const struct chain_bench *bench)
     const struct options *options = &bench->options;
     const struct load_result sum = chain_sum(bench);
     const double ns = chain_median(bench, chain_engine);
-    (void)printf("values of %u bytes, %u request%s a packet, %u keys, %u partitions, window %u\n",
+    (void)printf(
+        "values of %u bytes, up to %u request%s a packet, %u keys, %u partitions, window %u\n",
         options->value_bytes, options->batch, options->batch == 1 ? "" : "s", options->keys,
         options->partitions, options->window);
     (void)printf("  engine         %8.1f ns a put   %.2f M puts/s, %.2f packets a put\n", ns,
@@ -279,12 +217,6 @@ static void chain_print_text(const struct chain_bench *bench)
         (void)printf(
             "  protection     %8.1f ns a put   more than the same cluster takes without it\n",
             chain_median(bench, chain_protect));
-    (void)printf("  wire floor     %8.1f ns a put   ratio %.2f\n", chain_median(bench, chain_wire),
-        chain_median(bench, chain_ratio));
-    (void)printf("  store floor    %8.1f ns a put   ratio %.2f\n", chain_median(bench, chain_store),
-        chain_median(bench, chain_store_ratio));
-    (void)printf("  correct floor  %8.1f ns a put   ratio %.2f\n",
-        chain_median(bench, chain_correct), chain_median(bench, chain_correct_ratio));
     (void)printf("  medians of %u rounds; %u keys read back\n", options->rounds, options->verify);
 }
 

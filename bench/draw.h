@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Random keys for the engine and the floors alike, in few instructions, since they count as a
- * put's.
+ * Random keys in few instructions, since they count as a put's.
  */
 #ifndef BENCH_DRAW_H
 #define BENCH_DRAW_H

@@ -327,11 +327,6 @@ uint64_t load_done(const struct load *load)
     return load->done;
 }
 
-void load_put_one(struct load *load)
-{
-    load_put(load, load_random_key(load, load->sequence));
-}
-
 /* The next call: reads and puts take turns as the mix says. */
 static inline void load_next(struct load *load)
 {

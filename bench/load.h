@@ -75,9 +75,6 @@ bool load_run(struct load *load, double seconds, uint64_t turns, struct load_res
 /* One turn with the window full. */
 void load_turn(struct load *load);
 
-/* Puts one random key, if none is under way. */
-void load_put_one(struct load *load);
-
 /* Calls that have ended so far. */
 uint64_t load_done(const struct load *load);
 

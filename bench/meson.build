@@ -86,13 +86,13 @@ test('bench-size', files('../tests/harness/own_net'), args: [files('size'), '--o
 if get_option('dpdk')
   bench_callgrind = cc.has_header('valgrind/callgrind.h') ? ['-DBENCH_HAVE_CALLGRIND'] : []
   bench_chain = executable('bench-chain',
-    files('chain.c', 'clock.c', 'cluster.c', 'floor.c', 'floor_correct.c', 'load.c', 'options.c'), bench_memory,
+    files('chain.c', 'clock.c', 'cluster.c', 'load.c', 'options.c'), bench_memory,
     c_args: ['-D_GNU_SOURCE'] + bench_callgrind + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root],
     link_with: host_seal, dependencies: [engine_dep, crypt_dep, net_dpdk_dep, libdpdk, net_ring, isal])
   bench_cluster = executable('bench-cluster',
     files('cases.c', 'case_durable.c', 'case_keys.c', 'case_large.c', 'case_reads.c', 'case_swap.c',
-      'case_unloaded.c', 'case_workers.c', 'clock.c', 'cluster.c', 'cluster_disk.c', 'load.c'), bench_memory,
+      'case_workers.c', 'clock.c', 'cluster.c', 'cluster_disk.c', 'load.c'), bench_memory,
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []), include_directories: [include, root],
     dependencies: [engine_dep, host_dep, net_dpdk_dep, libdpdk, net_ring, isal, threads])
   bench_port = executable('bench-port', files('port.c'),
@@ -104,20 +104,20 @@ if get_option('dpdk')
   foreach batch : ['1', '8']
     test('bench-chain-' + batch, bench_chain,
       args: ['--json', '--batch', batch, '--keys', '20000', '--seconds', '0.3', '--rounds', '3',
-             '--verify', '2000', '--floor-log', '16'],
+             '--verify', '2000'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
   foreach kind : ['new', 'expiring', 'resized', 'get-missing']
     test('bench-chain-' + kind, bench_chain,
       args: ['--kind', kind, '--value', '256', '--keys', '4000', '--seconds', '0.05', '--rounds', '2',
-             '--verify', '1000', '--floor-log', '1'],
+             '--verify', '1000'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
   test('bench-chain-encrypted', bench_chain,
     args: ['--protect', 'encrypt', '--batch', '8', '--keys', '4000', '--loops', '200', '--verify', '2000'],
     suite: 'bench', is_parallel: false, timeout: 60)
 
-  foreach case : ['reads', 'unloaded', 'swap', 'workers', 'keys', 'durable']
+  foreach case : ['reads', 'swap', 'workers', 'keys', 'durable']
     test('bench-cluster-' + case, bench_cluster,
       args: [case, '--json', '--keys', '4000', '--seconds', '0.1', '--rounds', '1'],
       suite: 'bench', is_parallel: false, timeout: 60)

@@ -8,7 +8,6 @@
 
 #include <torc/types.h>
 
-#include "bench/floor.h"
 #include "bench/load.h"
 #include "engine/client/client.h"
 #include "engine/seal/keys.h"
@@ -17,23 +16,21 @@ static const char options_help[] =
     "usage: bench-chain [OPTION...]\n\n"
     "Measures what a replicated put costs, with a client and three nodes in one thread on one "
     "core,\n"
-    "over DPDK's ring ports. In turns with it, it measures the floor: the same packets and copies\n"
-    "without the replication protocol.\n\n"
+    "over DPDK's ring ports.\n\n"
     "  --kind KIND         overwrite, new (keys), expiring (overwrites with a time to live),\n"
     "                      resized (values of 16 to 88 bytes), get, get-missing, get-expiring\n"
     "  --bucket            use a named bucket instead of default\n"
     "  --beside WHAT       nodes also hold expiring (keys), prepared (branches), or a bucket of a\n"
     "                      service\n"
     "  --value BYTES       size of each value (64)\n"
-    "  --batch N           requests in a packet (1)\n"
+    "  --batch N           most requests in a packet (1)\n"
     "  --window N          puts in flight (128, or 32 full packets if that is more)\n"
     "  --keys N            number of keys, written first, then overwritten at random (1000000)\n"
     "  --partitions N      number of partitions (64)\n"
-    "  --seconds S         length of each measurement: the three floors, the engine (6)\n"
+    "  --seconds S         length of the measurement (6)\n"
     "  --rounds N          number of rounds in that time; their medians are reported (5)\n"
     "  --loops N           run N loops with a simulated clock, to count instructions\n"
     "  --verify N          number of keys that are written and read back at the end (10000)\n"
-    "  --floor-log MIB     size of a replica's log in the floor (256)\n"
     "  --protect HOW       sign or encrypt all packets (none)\n"
     "  --service           nodes also load a service, which no bucket uses\n"
     "  --hugepages         let DPDK use hugepages, which must be free\n"
@@ -51,7 +48,6 @@ enum options_name {
     OPTION_ROUNDS,
     OPTION_LOOPS,
     OPTION_VERIFY,
-    OPTION_FLOOR_LOG,
     OPTION_PROTECT,
     OPTION_SERVICE,
     OPTION_BUCKET,
@@ -72,7 +68,6 @@ static const struct option options_known[] = {
     {"rounds", required_argument, NULL, OPTION_ROUNDS},
     {"loops", required_argument, NULL, OPTION_LOOPS},
     {"verify", required_argument, NULL, OPTION_VERIFY},
-    {"floor-log", required_argument, NULL, OPTION_FLOOR_LOG},
     {"protect", required_argument, NULL, OPTION_PROTECT},
     {"service", no_argument, NULL, OPTION_SERVICE},
     {"bucket", no_argument, NULL, OPTION_BUCKET},
@@ -158,8 +153,6 @@ static bool options_set(struct options *options, int option, const char *text)
         return options_whole(option, text, 1, 100, &options->rounds);
     case OPTION_VERIFY:
         return options_whole(option, text, 0, 10000000, &options->verify);
-    case OPTION_FLOOR_LOG:
-        return options_whole(option, text, 1, 65536, &options->floor_log_mib);
     case OPTION_LOOPS:
         if (!options_number(option, text, 1, 1e12, &loops))
             return false;
@@ -178,23 +171,14 @@ static bool options_set(struct options *options, int option, const char *text)
     }
 }
 
-static bool options_agree(struct options *options)
+static void options_complete(struct options *options)
 {
     if (options->kind == KIND_RESIZED)
         options->value_bytes = LOAD_RESIZED_MAX;
-    uint32_t max = floor_batch_max(options->value_bytes);
-    if (options->batch > max) {
-        (void)fprintf(stderr,
-            "bench-chain: --batch: %u entries of %u bytes do not fit into a packet; use at most "
-            "%u\n",
-            options->batch, options->value_bytes, max);
-        return false;
-    }
     if (options->window == 0)
         options->window = options->batch < 4 ? 128 : 32 * options->batch;
     if (options->loops != 0)
         options->rounds = 1;
-    return true;
 }
 
 bool options_parse(struct options *options, int argc, char **argv, int *status)
@@ -205,8 +189,7 @@ bool options_parse(struct options *options, int argc, char **argv, int *status)
         .partitions = 64,
         .seconds = 6,
         .rounds = 5,
-        .verify = 10000,
-        .floor_log_mib = 256};
+        .verify = 10000};
     *status = 2;
     int option;
     while ((option = getopt_long(argc, argv, "", options_known, NULL)) != -1) {
@@ -222,5 +205,6 @@ bool options_parse(struct options *options, int argc, char **argv, int *status)
         (void)fprintf(stderr, "bench-chain: unknown option '%s'; see --help\n", argv[optind]);
         return false;
     }
-    return options_agree(options);
+    options_complete(options);
+    return true;
 }
