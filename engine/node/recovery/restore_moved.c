@@ -83,14 +83,11 @@ static bool add_record(const struct node *node, const struct restore_vnode *vnod
 
 void restore_note_doubt(struct node *node, const struct restore_vnode *vnode, uint8_t suspect)
 {
-    const uint32_t writer = vnode->stream - TORC_DISK_STREAM_WORKER;
     struct journal_vnode *state = &journal_of(node, vnode->worker)->vnode[vnode->slot];
-    TORC_ASSERT(writer < node->shared.workers);
-    if (!add_record(node, vnode, JOURNAL_DOUBT,
+    TORC_ASSERT(vnode->stream - TORC_DISK_STREAM_WORKER < node->shared.workers);
+    if (add_record(node, vnode, JOURNAL_DOUBT,
             (struct journal_head){.place = state->place + 1, .number = suspect}))
-        return;
-    state->place++;
-    state->batch = disk_writer_batch(journal_of(node, writer)->writer);
+        state->place++;
 }
 
 /* True once the vnode does not need its old stream any more, and that stream is told. */
