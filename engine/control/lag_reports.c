@@ -234,6 +234,12 @@ static uint64_t ask_members(struct membership *m)
 
 uint64_t lag_step(struct membership *m)
 {
+    if (state_max_lag_ns(&m->state) == 0 && m->lag.election.doubts &&
+        m->consensus.phase == PHASE_RUNNING) {
+        /* max_lag was just turned off, so no later answer of the leader would end this doubt. */
+        m->lag.election = (struct lag_election){0};
+        (void)consensus_event(m, &(struct raft_event){.kind = RAFT_EVENT_TRUST});
+    }
     if (!takes_part(m))
         return UINT64_MAX;
     update_own_row(m);

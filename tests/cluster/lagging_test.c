@@ -12,6 +12,7 @@
 
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "engine/raft/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/sick.h"
@@ -614,6 +615,28 @@ static void an_isolated_leader_is_not_doubted(void **unused)
     sick_end(&sick);
 }
 
+/* Otherwise the voter would help any candidate to depose that leader, for the rest of its term. */
+static void turning_max_lag_off_ends_a_doubt(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned leader = world_leader(sick.world), voter = sick_follower(&sick, 1);
+    struct membership *m = world_node(sick.world, voter)->control->membership;
+    const struct wire_lag_findings findings = {.id = {leader}, .why = {WIRE_LAG_LINK}};
+    (void)lag_note_findings(m, state_slot(&m->state, voter), &findings);
+    (void)lag_election_step(m);
+    m->lag.row[state_slot(&m->state, leader)].overdue_ns -= max_lag_ns(&sick);
+    (void)lag_election_step(m);
+    assert_true(raft_doubts_leader(m->consensus.raft));
+
+    const struct max_lag on = m->state.max_lag;
+    m->state.max_lag = (struct max_lag){.setting = WIRE_MAX_LAG_OFF};
+    assert_int_equal(lag_step(m), UINT64_MAX);
+    assert_false(raft_doubts_leader(m->consensus.raft));
+    m->state.max_lag = on;
+    sick_end(&sick);
+}
+
 TEST_GROUP(lagging)
 {
     const struct CMUnitTest tests[] = {
@@ -648,6 +671,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(nor_does_one_with_a_long_round_trip),
         cmocka_unit_test(a_leader_keeps_the_only_member_that_answers_it),
         cmocka_unit_test(an_isolated_leader_is_not_doubted),
+        cmocka_unit_test(turning_max_lag_off_ends_a_doubt),
     };
     return GROUP_RUN(tests);
 }
