@@ -140,9 +140,12 @@ bool backup_write_accounts(struct backup_writer *writer, const struct account_ta
     static_assert(ACCOUNTS_MAX * sizeof *table->row <= sizeof writer->body, "one block for all");
     uint8_t *end = writer->body;
     TORC_ASSERT(writer->buffered == 0 && table->slots <= ACCOUNTS_MAX);
-    for (uint32_t i = 0; i < table->slots; i++)
-        if (table->row[i].id != 0)
-            end = mempcpy(end, &table->row[i], sizeof *table->row);
+    for (uint32_t i = 0; i < table->slots; i++) {
+        struct account row = table->row[i];
+        row.restored = 0; /* rows from a data directory may have this mark of the cluster state */
+        if (row.id != 0)
+            end = mempcpy(end, &row, sizeof row);
+    }
     return end == writer->body || backup_is_selection(&writer->summary.head) ||
            backup_write_block(
                writer, BACKUP_ACCOUNTS, writer->body, (uint32_t)(end - writer->body));
