@@ -4,6 +4,8 @@ name, so only one such cluster runs on a machine at a time."""
 import contextlib
 import hashlib
 import json
+import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -54,11 +56,13 @@ class Caller:
 
 
 class Cluster:
-    """Nodes 1 to `nodes`, configured by `config`, in which {node} and {folder} are filled in."""
+    """Nodes 1 to `nodes`, configured by `config`, in which {node} and {folder} are filled in. If the folder has the
+    file `keys`, all programs that start from now on sign their packets with it."""
 
     def __init__(self, folder: Path, build: Path, nodes: int, config: str, port: int = PORT) -> None:
         self.folder, self.build, self.nodes, self.port = folder, build, nodes, port
         self.running: dict[int, subprocess.Popen[bytes]] = {}
+        os.environ["TORC_KEYS"] = str(folder / "keys") if (folder / "keys").exists() else ""
         for node in range(1, nodes + 1):
             (folder / f"n{node}.yaml").write_text(config.format(node=node, folder=folder), encoding="ascii")
 
@@ -70,6 +74,13 @@ class Cluster:
         self.launch(*sorted(set(range(1, self.nodes + 1)) - set(self.running)))
         self.wait("all partitions are served", lambda status: status["chains.full"] > 0 and all(
             status[f"chains.{state}"] == 0 for state in ("joining", "leaving", "short", "waiting")))
+
+    def start_empty(self) -> None:
+        """Replaces the cluster by a new one with the same configuration."""
+        self.kill()
+        for data in self.folder.glob("d[0-9]"):
+            shutil.rmtree(data)
+        self.start()
 
     def launch(self, *nodes: int) -> None:
         for node in nodes:
@@ -104,6 +115,16 @@ class Cluster:
 
     def level(self) -> int:
         return json.loads(self.must("status", "--json")).get("cluster.level", 0)
+
+    def status(self, *names: str) -> dict[str, object]:
+        status = json.loads(self.torc("status", "--json", "--timeout", str(PATIENCE_S), quiet=True))
+        return {name: status[name] for name in names}
+
+    def account(self) -> list[int]:
+        """The exit codes of a read and of a write with the account in the file `keys-reader`."""
+        return [subprocess.run([self.build / "tools/torc", *words, "--seed", self.seeds(), "--timeout", "20"],
+                               env={**os.environ, "TORC_KEYS": str(self.folder / "keys-reader")}, capture_output=True,
+                               check=False).returncode for words in (("get", "unchanged"), ("put", "unchanged", "no"))]
 
     def collections(self) -> dict[str, str]:
         """A digest of each key that collections-client writes."""

@@ -56,6 +56,9 @@ foreach recording : [
   'f03c6c1a/three-nodes-stopped',
   'f03c6c1a/pair-applications',
   'f03c6c1a/pair-revived',
+  'level-5/pair-holders',
+  'level-5/three-nodes-increment',
+  'level-5/three-nodes-reshaped',
 ]
   # tools/test opens the oldest format and the last release's. Other jobs open all of them.
   is_main = recording in ['666e5f5/disk-format-1-three-nodes-killed', 'f03c6c1a/three-nodes-killed']

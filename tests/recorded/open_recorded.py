@@ -11,7 +11,6 @@ UNKNOWN_SESSION, and changes nothing.
 usage: open_recorded.py BUILD CALLS RECORDING...      (files NAME.json, each beside its NAME.tar.xz)
 """
 import json
-import shutil
 import sys
 import tarfile
 import tempfile
@@ -74,6 +73,8 @@ def wrong_features(cluster: Cluster, said: dict[str, Any]) -> list[str]:
     found = {"settings": lambda: {bucket: cluster.settings(bucket) for bucket in said["settings"]},
              "collections": cluster.collections,
              "applications": cluster.applications,
+             "account": cluster.account,
+             "status": lambda: cluster.status(*said["status"]),
              "log_notes": cluster.log_notes,
              "transfers_auto": lambda: json.loads(cluster.must("transfers", "--json"))["limits"]["auto"],
              "branches": lambda: {branch["xid"]: said["branches"].get(branch["xid"])
@@ -139,6 +140,17 @@ def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -
 
 # Each step returns True if the keys are to be checked after it.
 
+def resume_from_holder(cluster: Cluster, said: dict[str, Any]) -> bool:
+    """The chains on disk go on from their former member, without a further loss. The one in memory has to wait."""
+    if "holder" not in said:
+        return False
+    cluster.launch(said["holder"], said["witness"])
+    cluster.wait("the former member serves", lambda status: status["members"][said["holder"] - 1]["state"] == "up"
+                 and status["chains.too_few"] == status["cluster.partitions"]
+                 and status["cluster.losses"] == said["losses"])
+    return True
+
+
 def start_as_recorded(cluster: Cluster, said: dict[str, Any]) -> bool:
     cluster.start()
     if cluster.level() != said.get("level", 0):
@@ -181,10 +193,7 @@ def continue_standbys(cluster: Cluster, said: dict[str, Any]) -> bool:
 
 
 def replace_cluster(cluster: Cluster, said: dict[str, Any], backup: Path) -> None:
-    cluster.kill()
-    for data in cluster.folder.glob("d[0-9]"):
-        shutil.rmtree(data)
-    cluster.start()
+    cluster.start_empty()
     cluster.must("restore", str(backup))
     # Restored keys have higher versions, and a backup has no sessions.
     said["keys"] = {key: [each and [None, *each[1:]] for each in values] for key, values in said["keys"].items()}
@@ -199,6 +208,7 @@ def back_up_and_restore(cluster: Cluster, said: dict[str, Any]) -> bool:
     replace_cluster(cluster, said, cluster.folder / "fresh.torc")
     # What belongs to the cluster itself comes from its configuration, and rebuilt streams may take less memory.
     said.pop("transfers_auto", None)
+    said.pop("status", None)
     if "default" in said.get("settings", {}):
         said["settings"]["default"]["partitions"] = cluster.settings("default")["partitions"]
     said["is_charged_less"] |= "streams" in said
@@ -229,8 +239,8 @@ def open_recording(build: Path, calls: Path, recording: Path) -> None:
             archive.extractall(folder)
         cluster = Cluster(Path(folder), build, said["nodes"], said["config"])
         try:
-            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, continue_standbys,
-                         back_up_and_restore, restore_backup, import_table):
+            for step in (resume_from_holder, start_as_recorded, finish_upgrade, start_again, end_branches,
+                         continue_standbys, back_up_and_restore, restore_backup, import_table):
                 if not step(cluster, said):
                     continue
                 wrong = check(cluster, calls, said, recording.name.startswith("disk-format-1-"))

@@ -9,19 +9,23 @@ its protocol. Writes NAME.tar.xz and NAME.json to FOLDER, for all recordings or 
 """
 import json
 import shutil
+import signal
 import struct
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 from cluster import ADDRESS, MANY, PATIENCE_S, PORT, Caller, Cluster, take_turn
 
 PUT, DELETE, CAS = 16, 17, 18
+BEGIN, DOUBT, LIST = 1, 8, 14  # records of a worker's log
 BLOCK, SECTOR = 4096, 512
+ARCHIVED = "d[0-9]", "backup*", "export.db", "standby-*/d1", "keys*"
 CONFIG = """node: {{node}}
 data_dir: {{folder}}/d{{node}}
 cluster:
@@ -48,13 +52,20 @@ DECLARED = """buckets:
 # What level 4 added to Raft's log, by the numbers of engine/cluster/command.h.
 STEPS = {12: "COPY_FOUND", 13: "REVIVE", 14: "SEARCH_ENDS", 15: "RESUME_TRUSTED"}
 NEW_COMMANDS = {*STEPS.values(), "RESET_EMPTY", "ISOLATE_FULLY", "WHY_RESTARTS", "TRANSFERS_AUTO"}
+# The same for level 5.
+STEPS.update({16: "STRIKE", 17: "GIVE_UP"})
+COMMANDS = {48: "LOSS_TIME", 50: "MAX_LAG", 51: "LAG"}
+SHIPPED = "  min_members: 2\n  max_lag: auto\n"
 
 
 class Recording:
     """A cluster under way, and what it answered."""
 
     def __init__(self, build: Path, calls: Path, folder: Path, nodes: int, workers: int, partitions: int,
-                 more: int, witness: int = 0, cluster: str = "", rest: str = "") -> None:
+                 more: int, witness: int = 0, cluster: str = "", rest: str = "", is_signed: bool = False) -> None:
+        if is_signed:
+            subprocess.run([build / "tools/torc", "key", "new", "--protect", "sign", folder / "keys"], check=True,
+                           stdout=subprocess.DEVNULL)
         members = "".join(f"    - {{{{id: {i}, name: n{i}, address: {ADDRESS.format(i)}, port: {PORT}, "
                           f"workers: {workers}{', witness: true' * (i == witness)}}}}}\n"
                           for i in range(1, nodes + 1))
@@ -392,18 +403,20 @@ def revived(recording: Recording) -> None:
         assert recording.put(key_of(recording, partition, "revived"), "revived.", 10) == "OK"
     said["witness"], said["outdated"], said["transfers_auto"] = 3, 1, True
     said["gaps"] = ["in_memory"]
-    missing = NEW_COMMANDS - new_commands(cluster.folder / "d2")
-    assert not missing, f"Raft's log lacks {missing}: record it again"
+    expect_commands(cluster.folder / "d2", NEW_COMMANDS)
 
 
 def revived_in_snapshot(recording: Recording) -> None:
     """The same, but only Raft's snapshot tells what has happened."""
     revived(recording)
-    cluster = recording.cluster
+    force_raft_snapshot(recording.cluster)
+
+
+def force_raft_snapshot(cluster: Cluster) -> None:
     for _ in range(100):  # Raft takes a snapshot when its log is half full
         for days in range(50):
             cluster.must("bucket", "change", "volatile", "--ttl", f"{1 + days}d")
-        if not any(new_commands(cluster.folder / f"d{node}") for node in (2, 3)):
+        if not any(new_commands(cluster.folder / f"d{node}") for node in cluster.running):
             return
     cluster.fail("Raft has taken no snapshot")
 
@@ -471,8 +484,93 @@ def standbys(recording: Recording) -> None:
     cluster.must("backup", str(cluster.folder / "backup"))
 
 
+def increment(recording: Recording) -> None:
+    """A restored account, a split, a full backup and its increment. All members were killed while one lagged."""
+    cluster, said = recording.cluster, recording.said
+    cluster.must("account", "add", "reader", "--read", "--file", str(cluster.folder / "keys-reader"))
+    cluster.must("backup", str(cluster.folder / "accounts.torc"))
+    recording.end()
+    cluster.start_empty()
+    cluster.must("restore", str(cluster.folder / "accounts.torc"))
+    cluster.must("bucket", "change", "default", "--partitions", "3")
+    recording.caller = recording.new_caller()
+    for key in "unchanged", *(f"{fate}-{i}" for fate in ("kept", "changed", "deleted") for i in range(12)):
+        assert recording.put(key, "parent.", 10) == "OK"
+    cluster.must("snapshot")
+    cluster.must("backup", str(cluster.folder / "backup-parent"))
+    for i in range(12):
+        assert recording.put(f"changed-{i}", "increment.", 10) == recording.put(f"new-{i}", "increment.") == "OK"
+        cluster.must("del", f"deleted-{i}")
+        said["keys"][f"deleted-{i}"] = []
+    cluster.must("backup", str(cluster.folder / "backup"), "--since", str(cluster.folder / "backup-parent"))
+    said["account"] = cluster.account()
+    assert said["account"][0] == 0 != said["account"][1], said["account"]
+
+    said["after_backup"] = [key_of(recording, partition, "two-copies") for partition in range(3)]
+    cluster.must("cluster", "max-lag", "20ms")  # unlike the file, so that only Raft's log has it
+    cluster.start()
+    said["status"] = cluster.status("cluster.min_members", "cluster.max_lag")
+    said["outdated"] = 2 if cluster.status("cluster.leader") == {"cluster.leader": 3} else 3
+    cluster.running[said["outdated"]].send_signal(signal.SIGSTOP)
+    for key in said["after_backup"]:
+        assert recording.put(key, "two-copies.") == "OK"
+    cluster.kill()
+    expect_commands(cluster.folder / "d1", {"ACCOUNT_RESTORE", "MAX_LAG"})
+    assert COMMANDS.get(raft_commands(cluster.folder / "d1")[-1][0]) == "LAG", "no member lags: record it again"
+
+
+def lose_bucket_and_node_2(recording: Recording, part: str) -> None:
+    """A crash of both nodes empties the bucket in memory. Later node 2 fails alone, and so stays a holder."""
+    cluster = recording.cluster
+    cluster.must("bucket", "change", "volatile", "--on-loss", "wait")
+    cluster.must("bucket", "change", "volatile", "--on-loss", "salvage")
+    cluster.kill(1, 2)
+    cluster.start()
+    for partition in range(2):
+        for i in range(5):
+            assert recording.put(key_of(recording, partition, f"{part}-{partition}-{i}"), f"{part}.", 10) == "OK"
+    time.sleep(2)  # an idle node writes its commit index once a second
+    cluster.kill(2)
+    cluster.wait("the chains are read-only", lambda status: status["chains.too_few"] == 3)
+
+
+def holders(recording: Recording) -> None:
+    """Read-only chains with a former member, and losses, in Raft's snapshot and behind it. In the end only that former
+    member has all writes: node 1 has found its log damaged, and has written down what it lacks."""
+    cluster, said = recording.cluster, recording.said
+    cluster.must("bucket", "create", "volatile", "--partitions", "1", "--memory", "64KiB", "--durability", "memory")
+    cluster.start()
+    lose_bucket_and_node_2(recording, "snapshot")
+    force_raft_snapshot(cluster)
+    for segment in cluster.folder.glob("d2/00001-*.seg"):  # so that the leader strikes it off
+        segment.unlink()
+    cluster.start()
+    lose_bucket_and_node_2(recording, "entry")
+    said["losses"] = cluster.status("cluster.losses")["cluster.losses"]
+    cluster.kill(1)
+    # Partition 0 loses its snapshots, and partition 1 an entry.
+    damage(cluster.folder / "d1", lambda kind, body: (kind == BEGIN and body[:4] == bytes(4)) or b"entry-1-2" in body)
+    cluster.launch(1)
+
+    def has_noted_damage(_: object) -> bool:
+        try:
+            written = [(kind, body) for *_, kind, body in records(cluster.folder / "d1", 1)]
+        except FileNotFoundError:  # the node has just removed the damaged segment
+            return False
+        return (any(kind == DOUBT and len(body) == 32 for kind, body in written) and
+                any(kind == LIST and any(body[28:32]) for kind, body in written))
+
+    cluster.wait("node 1 has written a commit index for both partitions", has_noted_damage)
+    time.sleep(2)
+    said["witness"], said["outdated"], said["holder"] = 3, 1, 2
+    said["gaps"] = ["behind", "in_memory"]  # no second log confirms that of node 2
+    expect_commands(cluster.folder / "d3", {"STRIKE", "GIVE_UP", "LOSS_TIME"})
+
+
 RECORDINGS: dict[str, tuple[Any, ...]] = {
-    # the function; nodes, workers, partitions, partitions of other buckets, the witness, and more configuration
+    # the function; nodes, workers, partitions, partitions of other buckets, the witness, more configuration, signing
+    "three-nodes-increment": (increment, 3, 2, 2, 4, 0, SHIPPED, "", True),
+    "pair-holders": (holders, 3, 1, 2, 2, 3, SHIPPED + "  trust_sync: true\n"),
     "pair-revived": (revived, 3, 1, 4, 2, 3, "  trust_sync: true\n", DECLARED),
     "pair-revived-snapshot": (revived_in_snapshot, 3, 1, 4, 2, 3, "  trust_sync: true\n", DECLARED),
     "one-node-headroom": (headroom, 1, 1, 2, 0),
@@ -500,37 +598,60 @@ def batches(segment: Path) -> list[tuple[int, bytes]]:
     return found
 
 
+def records(data: Path, stream: int) -> Iterator[tuple[Path, int, int, bytes]]:
+    """For each record of a log: its segment, where its body begins, its kind, and the body."""
+    for segment in sorted(data.glob(f"{stream:05}-*.seg")):
+        for start, batch in batches(segment):
+            at = 48
+            for _ in range(int.from_bytes(batch[28:32], "little")):
+                length, kind = struct.unpack_from("<IH", batch, at + 4)
+                yield segment, start + at + 16, kind, batch[at + 16:at + 16 + length]
+                at += 16 + (length + 7) // 8 * 8
+
+
 def raft_commands(data: Path) -> list[bytes]:
     """The commands in Raft's log behind its last snapshot (docs/internals/storage.md)."""
     commands: dict[int, bytes] = {}
-    for batch in (batch for segment in sorted(data.glob("00000-*.seg")) for _, batch in batches(segment)):
-        at = 48
-        for _ in range(int.from_bytes(batch[28:32], "little")):
-            length, kind = struct.unpack_from("<IH", batch, at + 4)
-            body, at = batch[at + 16:at + 16 + length], at + 16 + (length + 7) // 8 * 8
-            index = int.from_bytes(body[:8], "little")
-            if kind == 2:  # TRUNCATE
-                commands = {i: command for i, command in commands.items() if i < index}
-            elif kind == 4:  # SNAPSHOT
-                commands = {i: command for i, command in commands.items() if i > index}
-            elif kind == 5 and body[16] == 2:  # an ENTRY with a command
-                commands[index] = body[24:]
+    for *_, kind, body in records(data, 0):
+        index = int.from_bytes(body[:8], "little")
+        if kind == 2:  # TRUNCATE
+            commands = {i: command for i, command in commands.items() if i < index}
+        elif kind == 4:  # SNAPSHOT
+            commands = {i: command for i, command in commands.items() if i > index}
+        elif kind == 5 and body[16] == 2:  # an ENTRY with a command
+            commands[index] = body[24:]
     return list(commands.values())
 
 
 def new_commands(data: Path) -> set[str]:
-    """Which of NEW_COMMANDS are behind the last snapshot of Raft's log."""
+    """Which commands of levels 4 and 5 are behind the last snapshot of Raft's log."""
     found: set[str] = set()
     for command in raft_commands(data):
         kind, count = command[:2]
         step_types = command[16::10] if kind == 8 else command[16::18] if kind == 40 else b""  # STEPS, LOGS
         found.update(STEPS[step] for step in step_types[:count] if step in STEPS)
         found.update(name for name, is_it in {
+            **{name: kind == number for number, name in COMMANDS.items()},
+            "ACCOUNT_RESTORE": kind == 16 and command[8] == 4,
             "RESET_EMPTY": kind == 9 and count == 2,
             "ISOLATE_FULLY": kind == 10 and command[12] == 2,
             "WHY_RESTARTS": kind == 11 and command[12] == 2,
             "TRANSFERS_AUTO": kind == 18 and command[24:32] == struct.pack("<q", -2)}.items() if is_it)
     return found
+
+
+def expect_commands(data: Path, names: set[str]) -> None:
+    missing = names - new_commands(data)
+    assert not missing, f"Raft's log lacks {missing}: record it again"
+
+
+def damage(data: Path, is_hit: Callable[[int, bytes], bool]) -> None:
+    """Changes a byte in these records of the first worker's log."""
+    for segment, at, kind, body in records(data, 1):
+        if is_hit(kind, body):
+            with open(segment, "r+b") as file:
+                file.seek(at + len(body) - 1)
+                file.write(bytes([body[-1] ^ 0xff]))
 
 
 def tear(data: Path, text: bytes) -> None:
@@ -554,8 +675,7 @@ def record(build: Path, calls: Path, out: Path, name: str) -> None:
             make(recording)
         finally:
             recording.end()
-        files = sorted(path.relative_to(folder) for pattern in ("d[0-9]", "backup*", "export.db", "standby-*/d1")
-                       for path in Path(folder).glob(pattern))
+        files = sorted(path.relative_to(folder) for pattern in ARCHIVED for path in Path(folder).glob(pattern))
         subprocess.run(["tar", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "-C", folder, "-cJf",
                         out / f"{name}.tar.xz", *files], check=True)
     lines = (f"{json.dumps(part)}: {json.dumps(recording.said[part])}" for part in sorted(recording.said))
