@@ -6,6 +6,7 @@
 #include "engine/node/lookup.h"
 
 #include "engine/node/internal.h"
+#include "engine/replication/prompt.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_lookup.h"
@@ -143,6 +144,8 @@ static void report_update(struct kv_mirror *of_store, uint32_t vnode, struct tor
     const struct node_mirror *mirror = (const struct node_mirror *)of_store;
     update->worker = update->receiver = mirror->worker->number;
     update->expiry_ms = expiry_of_day(&mirror->worker->vnodes, vnode, update->expiry_ms);
+    if (update->cause == TORC_UPDATE_WRITTEN || update->cause == TORC_UPDATE_DELETED)
+        prompt_ask(&mirror->worker->vnodes, vnode);
     mirror->updated(mirror->context, update);
 }
 

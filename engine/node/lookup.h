@@ -18,7 +18,7 @@ void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
 
 struct node_mirror {
     struct kv_mirror of_store;
-    const struct worker *worker;
+    struct worker *worker;
     torc_update_callback updated; /* the caller sets these two */
     void *context;
 };

@@ -21,6 +21,7 @@
 #include "engine/node/worker.h"
 #include "engine/replication/head_answers.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/prompt.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/replication/tail.h"
 
@@ -158,7 +159,7 @@ static enum chain_result receive_rare_frame(struct worker *worker, uint32_t vnod
     case WIRE_FRAME_RESERVE:
         return vnode_reserve(set, vnode, link, (const struct wire_reserve *)frame);
     case WIRE_FRAME_AWAITED:
-        return head_answers_awaited(set, vnode, link);
+        return prompt_asked(set, vnode, link);
     case WIRE_FRAME_JOIN_ASK:
         return vnode_join_ask(set, vnode, link, (const struct wire_join_ask *)frame);
     case WIRE_FRAME_JOIN_AGREED:

@@ -8,11 +8,8 @@
 #include "engine/replication/apply.h"
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/machine.h"
+#include "engine/replication/prompt.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/wire/level.h"
-
-#define AWAITED_NS 100000000u       /* between two AWAITED frames of a chain */
-#define PROMPT_NS  (4 * AWAITED_NS) /* after one; so some may be lost */
 
 /* The vnode's bits, one for each entry of its window. They count only with CHAIN_AWAITED. */
 static uint64_t *bits_of(const struct vnode_set *set, uint32_t vnode)
@@ -43,16 +40,6 @@ static uint64_t sequence_of(
             return i;
     }
     return 0;
-}
-
-static void awaited_send(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode_datagram datagram;
-    const uint32_t down = set->chains.chain[vnode].link[CHAIN_DOWN];
-    if (set->ring->level >= LEVEL_ADDRESSES &&
-        vnode_datagram_start(
-            set, vnode, down, WIRE_FRAME_AWAITED, sizeof(struct wire_frame), &datagram) != NULL)
-        vnode_datagram_send(set, &datagram);
 }
 
 /*
@@ -95,10 +82,7 @@ __attribute__((noinline)) void head_answers_ask(
         *word_of(set, vnode, sequence) |= UINT64_C(1) << sequence % 64;
         chain->special |= CHAIN_AWAITED;
         cold->awaited = chain->log.last;
-        if (set->chains.now_ns >= cold->awaited_ns) {
-            cold->awaited_ns = set->chains.now_ns + AWAITED_NS;
-            awaited_send(set, vnode);
-        }
+        prompt_ask(set, vnode);
     }
 }
 
@@ -136,16 +120,4 @@ void head_answers_send(struct vnode_set *set, uint32_t vnode, uint64_t first)
     }
     if (chain->applied >= set->chains.cold[vnode].awaited)
         chain->special &= (uint8_t)~CHAIN_AWAITED;
-}
-
-enum chain_result head_answers_awaited(struct vnode_set *set, uint32_t vnode, uint32_t from)
-{
-    const struct chain *chain = &set->chains.chain[vnode];
-    if (!chain_from(&set->chains, chain, from, CHAIN_UP) ||
-        (chain->special & (CHAIN_JOINER | CHAIN_CLOSED)) != 0)
-        return CHAIN_TAKEN;
-    set->chains.prompt_until_ns = set->chains.now_ns + PROMPT_NS;
-    if (!chain_is_tail(chain))
-        awaited_send(set, vnode);
-    return CHAIN_TAKEN;
 }

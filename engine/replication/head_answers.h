@@ -20,7 +20,4 @@ void head_answers_ask(struct vnode_set *set, const struct wire_view *view, struc
 /* Call for a chain with CHAIN_AWAITED, after the entries from `first` on were applied. */
 void head_answers_send(struct vnode_set *set, uint32_t vnode, uint64_t first);
 
-/* Handles an AWAITED frame. */
-enum chain_result head_answers_awaited(struct vnode_set *set, uint32_t vnode, uint32_t from);
-
 #endif

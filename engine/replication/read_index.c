@@ -13,6 +13,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/replication/machine.h"
+#include "engine/replication/prompt.h"
 #include "engine/replication/read_lease.h"
 #include "engine/replication/send/packet.h"
 #include "engine/replication/vnode_internal.h"
@@ -145,6 +146,10 @@ bool vnode_wait(struct vnode_set *set, uint32_t vnode, const struct wire_frame *
     waits_put(set, vnode, number);
     waits_ask_next(set, vnode);
     chain_hurry_all(&set->chains);
+    /* The request goes straight to the tail, but the commit index passes the members in between. */
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (chain->position + 2 < chain->length && chain->applied < chain->log.last)
+        prompt_ask(set, vnode);
     return true;
 }
 

@@ -274,7 +274,7 @@ static bool chain_commits_wait(const struct chain_set *set, const struct link *l
     /* The peer would have to stop if it ran out of credit, or if a vnode's window filled up. */
     const bool peer_can_go_on =
         link->frames_since < set->log->mask / 8 && 2 * link->ack_count < link->credit;
-    const bool is_awaited = set->now_ns < set->prompt_until_ns; /* by a head that answers clients */
+    const bool is_awaited = set->now_ns < set->prompt_until_ns; /* see prompt.h */
     return peer_can_go_on && !is_awaited && !link_resend_any(link) &&
            !link_ack_due(link, set->now_ns);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/replication/prompt.h"
 #include "engine/replication/vnode_internal.h"
 
 #define FEED_BYTES_MIN   (16u << 10)
@@ -71,7 +72,11 @@ static void changed(void *context, const struct kv_event *change)
         what |= WAITER_CHANGE;
     if (what != WAITER_KEY)
         append(set, change);
-    waiters_wake(&set->machine->watches->waiters, change, what);
+    struct waiters *waiters = &set->machine->watches->waiters;
+    const uint16_t woken = waiters->woken;
+    waiters_wake(waiters, change, what);
+    if (waiters->woken != woken) /* its reader is likely to wait here for the next change, too */
+        prompt_ask(set, change->vnode);
 }
 
 void watches_connect(struct vnode_set *set)
@@ -251,6 +256,7 @@ void watches_note_held(
     struct waiter waiter = key_waiter(vnode, caller);
     waiter.until_ns = set->chains.now_ns + HELD_NS;
     (void)waiters_add(&set->machine->watches->waiters, &waiter, key.bucket, key.key, true);
+    prompt_ask(set, vnode);
 }
 
 void watches_read_wait(struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller,
