@@ -221,9 +221,12 @@ static void part_failed(struct act_part *part, const struct client_result *resul
         fail_for_now(act, status);
     } else if (status == TORC_STATUS_TOO_LARGE && number >> WIRE_REFUSAL_LENGTH_SHIFT != 0) {
         const uint64_t limit = (number >> WIRE_REFUSAL_LENGTH_SHIFT) * 5 / 4; /* they may grow */
+        const uint32_t before = act->results_limit;
         act->results_limit =
             limit < WIRE_RESULTS_BYTES_MAX ? (uint32_t)limit : WIRE_RESULTS_BYTES_MAX;
-        fail_for_now(act, TORC_STATUS_BUSY);
+        fail(act, (struct act_failure){.status = TORC_STATUS_BUSY,
+                      .is_cured = act->results_limit > before,
+                      .refused = SIZE_MAX});
     } else if (status == TORC_STATUS_VOIDED) {
         note_voids(acts, act_part_place(part), number);
         fail_for_now(act, status);
@@ -637,6 +640,7 @@ int client_acts_submit(struct client_acts *acts, const struct client_list_call *
     act_job_add(acts, &act->job, &kind);
     acts->lists++;
     acts->counters.lists++;
+    act->unlocks_over = acts->unlocks_over;
     act->is_submitting = true;
     if (act->phase == ACT_ALONE) {
         acts->counters.attempts++;

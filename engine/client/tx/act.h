@@ -50,6 +50,8 @@ struct client_acts {
     uint64_t *voids;    /* by place in the ring: the void count last seen; NULL: all are 0 */
     uint32_t places;    /* of `voids` */
     uint32_t hot_place; /* 1 + the place where a key was last found held; 0: none */
+    /* Endings that release locks: how many have begun, and how many of these are over. */
+    uint32_t unlocks_begun, unlocks_over;
     struct act_job *forgetting; /* the ending that collects removals of records */
     struct act_job *unknown;    /* the list whose done() runs with an unknown outcome */
 };

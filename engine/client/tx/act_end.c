@@ -42,6 +42,7 @@ struct act_ending {
     uint64_t deadline_ns;
     uint32_t steps, steps_max, done;
     bool has_failed;             /* in this round */
+    bool unlocks;                /* false: it only removes records */
     bool is_given_up;            /* a step cannot be done */
     struct wire_end_step forget; /* verb 0: none */
     struct act_wait *wait;       /* or NULL */
@@ -87,6 +88,14 @@ static void count_awaited(const struct ending_step *first, uint64_t version)
         end_wait(wait);
 }
 
+static void note_unlocked(struct client_acts *acts)
+{
+    acts->unlocks_over++;
+    for (struct act_job *job = acts->paused.first; job != NULL; job = job->next)
+        if (job->awaits_unlock)
+            act_job_pause(job, 0);
+}
+
 static void free_ending(struct act_job *job)
 {
     const struct act_ending *ending = (struct act_ending *)job;
@@ -94,6 +103,8 @@ static void free_ending(struct act_job *job)
         end_wait(ending->wait);
     if (job->acts->forgetting == job)
         job->acts->forgetting = NULL;
+    if (ending->unlocks)
+        note_unlocked(job->acts);
     job->acts->endings--;
     act_job_free(job);
 }
@@ -280,6 +291,8 @@ void act_ending_start(struct act_ending *ending)
     if (ending == NULL)
         return;
     ending->deadline_ns += (uint64_t)(ending->steps / WIRE_END_STEPS_MAX) * FULL_END_NS;
+    ending->unlocks = true;
+    ending->job.acts->unlocks_begun++;
     begin_round(&ending->job);
 }
 

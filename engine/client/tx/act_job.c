@@ -138,7 +138,7 @@ void client_acts_step(struct client_acts *acts, uint64_t now_ns)
             continue;
         }
         unlist(job);
-        job->is_paused = job->awaits_ring = false;
+        job->is_paused = job->awaits_ring = job->awaits_unlock = false;
         append(job);
         job->kind->resume(job);
     }

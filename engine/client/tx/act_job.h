@@ -32,7 +32,8 @@ struct act_job {
     uint64_t due_ns;
     uint32_t calls; /* in the core */
     bool is_paused;
-    bool awaits_ring; /* a new ring ends the pause */
+    bool awaits_unlock; /* its pause ends when the client has released some locks */
+    bool awaits_ring;   /* a new ring ends the pause */
 };
 
 #define ACT_CROWDED_NS   200000u   /* pause of a job that found no room in the core */

@@ -58,6 +58,7 @@ enum act_phase {
 struct act_failure {
     enum torc_status status; /* OK: it has not */
     bool is_final;           /* another attempt would not help */
+    bool is_cured;           /* the next attempt will not fail like this, and needs no pause */
     size_t refused;
 };
 
@@ -107,6 +108,7 @@ struct act {
     bool wants_keys;                       /* it has tried an entry in vain, or was told to, */
     bool is_by_key;                        /* so each key is a part of this attempt */
     bool is_submitting;
+    uint32_t unlocks_over;  /* of its client, at the submission */
     uint64_t began_ns;      /* of this attempt; 0: it is the first */
     uint64_t took_ns;       /* the last one; 0: not known */
     uint64_t refused_epoch; /* T24: of the ring, when a COMMIT was first refused; 0: none was */
