@@ -201,12 +201,13 @@ static void test_a_round_keeps_few_long_replies(void **state)
 static void test_a_busy_proxy_locks_no_reads_for_a_few_writes(void **state)
 {
     (void)state;
-    static const char few[] = "SET a 1\r\nGET a\r\nGET a\r\nGET a\r\n";
+    static const char few[] = "SET a 1\r\nGET a\r\nGET a\r\nGET ~b\r\n";
     static const struct {
         unsigned readers;
         const char *requests;
         uint32_t batches;
-    } cases[] = {{7, few, 1}, {8, few, 0}, {8, "SET a 1\r\nGET a\r\nSET b 1\r\nGET b\r\n", 1}};
+    } cases[] = {{7, few, 1}, {8, few, 0}, {8, "SET a 1\r\nGET a\r\nSET ~b 1\r\nGET ~b\r\n", 1},
+        {8, "SET a 1\r\nGET a\r\nGET a\r\nGET b\r\n", 1}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
         struct connection *own = table->connection, *reader[8];

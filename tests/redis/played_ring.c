@@ -58,11 +58,12 @@ uint64_t client_ring_stamp(const struct torc_client *client)
     return 1;
 }
 
+/* Keys that begin with a tilde count as those of a second partition. */
 uint32_t client_store_place(
     const struct torc_client *client, uint16_t bucket, struct torc_bytes key)
 {
-    (void)client, (void)bucket, (void)key;
-    return 0;
+    (void)client, (void)bucket;
+    return key.bytes != 0 && *(const char *)key.data == '~';
 }
 
 bool client_core_ring_is_outdated(const struct client_core *core)

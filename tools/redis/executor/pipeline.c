@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/client/client_place.h"
 #include "tools/redis/executor/gets.h"
 #include "tools/redis/session/connection.h"
 
@@ -13,23 +14,71 @@
 
 static bool may_join(const struct command *command)
 {
-    return command != NULL && command->kind != NULL && command->kind->plan != NULL &&
-           command->kind->run == NULL && !command->is_single &&
-           (command->kind->flags & COMMAND_TWO_DATABASES) == 0;
+    if (command == NULL || command->kind == NULL || command->is_single)
+        return false;
+    const struct command_kind *kind = command->kind;
+    /* A batch joins no lane, so its writes could make a job lose for ever. */
+    const bool needs_lane =
+        (kind->flags & COMMAND_WRITE) != 0 && command->connection->door->lanes.insisting != 0;
+    return kind->plan != NULL && kind->run == NULL && !needs_lane &&
+           (kind->flags & COMMAND_TWO_DATABASES) == 0;
+}
+
+/* The partition of the keys that a pipeline has named so far. */
+struct home {
+    const struct torc_client *client;
+    uint16_t bucket;
+    uint32_t partition; /* UINT32_MAX: there was no key yet */
+    struct word key;    /* the last one, which need not be hashed again */
+};
+
+/* True if all keys of the command are known to be in that partition. */
+static bool stays_home(struct home *home, const struct command *command)
+{
+    const struct command_kind *kind = command->kind;
+    const uint32_t keys = command_keys(kind, &command->words);
+    if (keys == 0 || (kind->flags & COMMAND_MORE_KEYS) != 0)
+        return false;
+    for (uint32_t i = 0, at = (uint32_t)kind->first; i < keys; i++, at += (uint32_t)kind->step) {
+        const struct word key = word_at(&command->words, at);
+        const bool is_first = home->partition == UINT32_MAX;
+        if (!is_first && word_equals(key, home->key))
+            continue;
+        if (key.bytes == 0 || key.bytes > TORC_LIST_KEY_BYTES_MAX)
+            return false;
+        const uint32_t partition = client_store_place(home->client, home->bucket, word_bytes(key));
+        if (partition == UINT32_MAX || (!is_first && partition != home->partition))
+            return false;
+        home->partition = partition;
+        home->key = key;
+    }
+    return true;
+}
+
+/* Returns how many of the waiting commands stay within one partition. Their batch is a single entry
+ * of its log and locks nothing, so it pays however many connections write. */
+static uint32_t length_in_one_partition(const struct connection *connection, uint16_t bucket)
+{
+    struct home home = {connection->login->client, bucket, .partition = UINT32_MAX};
+    uint32_t commands = 0;
+    for (const struct command *i = connection->waiting; may_join(i) && stays_home(&home, i);
+         i = i->next)
+        commands++;
+    return commands;
 }
 
 /*
- * Returns how many of the waiting commands should travel as one batch.
+ * Returns how many of the waiting commands are worth a batch even if their partitions differ.
  *
  * A batch over several partitions takes two round trips, and three times the work of plain calls.
  * For writes that pays only while few connections write, since many fill packets anyway. A batch
  * with a write also locks the keys that it merely reads, which makes other connections wait. So
  * while many are busy, at least half of its commands must be writes.
  */
-static uint32_t batch_length(const struct connection *connection)
+static uint32_t length_across_partitions(const struct connection *connection)
 {
     const struct door *door = connection->door;
-    const bool may_write = door->writers < CONNECTIONS_MANY && door->lanes.insisting == 0;
+    const bool may_write = door->writers < CONNECTIONS_MANY;
     const bool is_busy = door->busy >= door->blocking.count + CONNECTIONS_MANY;
     uint32_t commands = 0, writes = 0, first_reads = 0;
     for (const struct command *i = connection->waiting; may_join(i); i = i->next) {
@@ -93,14 +142,12 @@ static size_t bytes_of(const struct plan *plan)
     return bytes;
 }
 
-static bool batch_begin(struct connection *connection, uint32_t length)
+static bool batch_begin(struct connection *connection, uint16_t bucket, uint32_t length)
 {
     struct command *first = connection->waiting, *end = first;
     uint32_t commands = 0, actions = 0, flags = 0;
     size_t bytes = 0;
-    uint16_t bucket;
-    if (length < COMMANDS_MIN || door_lacks_lists(connection->door) ||
-        !database_find(connection->login, connection->database, &bucket))
+    if (length < COMMANDS_MIN || door_lacks_lists(connection->door))
         return false;
     for (; length != 0; length--, end = end->next) {
         end->bucket = bucket;
@@ -141,6 +188,13 @@ static bool batch_begin(struct connection *connection, uint32_t length)
 
 bool pipeline_begin(struct connection *connection)
 {
-    const uint32_t gets = gets_waiting(connection), length = batch_length(connection);
-    return (length > gets && batch_begin(connection, length)) || gets_begin(connection, gets);
+    uint16_t bucket;
+    if (!may_join(connection->waiting) ||
+        !database_find(connection->login, connection->database, &bucket))
+        return false;
+    const uint32_t within = length_in_one_partition(connection, bucket);
+    const uint32_t across = length_across_partitions(connection);
+    const uint32_t length = within > across ? within : across, gets = gets_waiting(connection);
+    return (length > gets && batch_begin(connection, bucket, length)) ||
+           gets_begin(connection, gets);
 }
