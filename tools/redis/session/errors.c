@@ -82,9 +82,7 @@ void reply_failure(struct reply *reply, const struct command *command, const str
 {
     struct door *door = command->connection->door;
     struct login *login = command->connection->login;
-    /* The door's own client goes on, since it reads its key file again when that changes. */
-    if (result->status == TORC_STATUS_DENIED && login != &door->own)
-        login->state = LOGIN_REFUSED;
+    login_note_failure(door, login, result->status);
     const bool is_write = call != NULL && call->operation < TORC_OPERATION_GET;
     if (result->outcome == TORC_OUTCOME_UNKNOWN && is_write) {
         door->counters.unknown++;

@@ -184,6 +184,13 @@ struct login *login_open(
 
 /* ---- the nodes' answers ---- */
 
+void login_note_failure(const struct door *door, struct login *login, enum torc_status status)
+{
+    /* The door's own client goes on, since it reads its key file again when that changes. */
+    if (status == TORC_STATUS_DENIED && login != &door->own)
+        login->state = LOGIN_REFUSED;
+}
+
 void logins_check(struct door *door)
 {
     struct login *own = &door->own;

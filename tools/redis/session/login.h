@@ -80,6 +80,9 @@ void login_release(struct door *door, struct login *login);
 /* Call after the clients were polled: takes the nodes' answers to logins that are CHECKING. */
 void logins_check(struct door *door);
 
+/* Call with the status of a call that has failed. It may show that the account is gone. */
+void login_note_failure(const struct door *door, struct login *login, enum torc_status status);
+
 /* Closes logins that nobody holds. One that is VALID stays for a minute, for further clients. */
 void logins_close_unused(struct door *door);
 

@@ -16,6 +16,7 @@
 #include "tools/common/redis_layout.h"
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/session/connection.h"
+#include "tools/redis/session/errors.h"
 
 /* An attempt outlasts a failover. A pop that was sent may take effect at any later time, so its
  * command waits beyond this until the outcome is known. */
@@ -216,7 +217,10 @@ static void attempt(struct blocked *blocked)
     blocked->place[blocked->key].tried = ticks;
     for (uint32_t i = 0; i < blocked->form.keys && blocked_tries_all(blocked); i++)
         blocked->place[i].tried = ticks;
-    if (blocked_words_for_key(blocked))
+    /* No node would answer the pop, so its client would have to fear that an element is lost. */
+    if (blocked->command->connection->login->state == LOGIN_REFUSED)
+        answer_error(blocked, ERROR_ACCOUNT_GONE);
+    else if (blocked_words_for_key(blocked))
         run_plan(blocked, blocked->command->kind->plan, attempted);
     else
         answer_error(blocked, ERROR_NO_MEMORY);

@@ -172,6 +172,8 @@ static void waited(void *context, const struct torc_result *result)
     blocking->waits--;
     if (is_done)
         queue->version = result->version;
+    else
+        login_note_failure(queue->door, queue->login, result->status);
     /* After a failure the commands try, so that they learn of one that lasts. A group also learns
      * that its stream is gone. */
     if (has_failed ||
