@@ -32,6 +32,8 @@ foreach name : ['increments', 'lag_return', 'selective_restore', 'log', 'log_che
 endforeach
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'open_client', suite: 'cluster', timeout: 120)
+test('cluster-trips', executable('test-trips', 'trips_test.c', link_args: '-Wl,--wrap=torc_client_create',
+  dependencies: [program_dep, cluster_world_dep, group_dep]), args: 'trips', suite: 'cluster', timeout: 120)
 
 # This benchmark is built here, since it needs the simulated cluster.
 test('bench-virtual', executable('bench-virtual', '../../bench/virtual.c', c_args: '-D_GNU_SOURCE',

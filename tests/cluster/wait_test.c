@@ -7,6 +7,7 @@
 #include "tests/harness/caller.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
+#include "tests/harness/trips.h"
 
 #define MS TALE_MS
 
@@ -127,6 +128,34 @@ static void a_wait_outlasts_a_failure_and_a_division(void **state)
     finish();
 }
 
+static void waits_outlast_lasting_loss_and_each_member_with_the_shipped_settings(void **state)
+{
+    (void)state;
+    const struct world_config config = trips_config(TRIPS_CLUSTERS - 1);
+    uint64_t version = 0;
+    world = divide_world(config);
+    writer = caller_create(world, 1, 0);
+    waiter = caller_create(world, 2, 0);
+    writer->timeout_ns = waiter->timeout_ns = 20000 * MS;
+    world_faults(world, 50, 50, 0, 2 * config.delay_ns);
+    for (unsigned i = 0; i < 60; i++) {
+        begin_wait("k", version);
+        assert_false(waiter->has_ended);
+        if (i % 20 == 10)
+            world_kill(world, 1 + i / 20);
+        version = put("k");
+        const uint64_t written_ns = world_now_ns(world);
+        assert_int_equal(caller_await(waiter), TORC_STATUS_OK);
+        assert_int_equal(waiter->result.version, version);
+        assert_true(world_now_ns(world) - written_ns < 1000 * MS);
+        if (i % 20 == 19) {
+            world_start(world, 1 + i / 20);
+            durable_whole(world);
+        }
+    }
+    finish();
+}
+
 static void a_read_of_a_held_key_is_told_when_the_hold_ends(void **state)
 {
     (void)state;
@@ -196,6 +225,7 @@ TEST_GROUP(wait)
         cmocka_unit_test(reads_that_find_no_room_among_the_waiters_poll),
         cmocka_unit_test(a_lost_hint_costs_only_time),
         cmocka_unit_test(a_wait_outlasts_a_failure_and_a_division),
+        cmocka_unit_test(waits_outlast_lasting_loss_and_each_member_with_the_shipped_settings),
         cmocka_unit_test(a_read_of_a_held_key_is_told_when_the_hold_ends),
     };
     return GROUP_RUN(tests);

@@ -125,7 +125,7 @@ static void net_send(
 static void net_release(struct torc_net *net, unsigned queue)
 {
     (void)net, (void)queue;
-    world_run(program.world, TURN_NS);
+    world_run(program.world, program.turn_ns != 0 ? program.turn_ns : TURN_NS);
 }
 
 static bool has_packet(struct world *world, void *context)

@@ -18,6 +18,7 @@ struct program_config {
     uint64_t (*turn)(void *context);
     void *context;
     uint32_t requests; /* that the client can have in flight; 0: 64 */
+    uint32_t turn_ns;  /* that each turn of the client takes; 0: 1 us */
 };
 
 /* Returns a client, which may have no ring yet. torc_client_close ends the program. */

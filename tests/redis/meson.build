@@ -19,7 +19,7 @@ foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'liveness
   test('unit-redis-' + name, program, suite: 'unit')
 endforeach
 # The door and libtorc in a simulated world.
-foreach name : ['open', 'order', 'waiting', 'world']
+foreach name : ['open', 'order', 'trips', 'waiting', 'world']
   program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c',
     name == 'order' ? files('../sim/history/serial.c') : [], c_args: '-D_GNU_SOURCE',
     link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',

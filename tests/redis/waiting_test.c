@@ -73,7 +73,7 @@ static int start(void **state)
 static void start_second(void)
 {
     second = (struct door){.now_ns = door.now_ns, .random = 1};
-    door_init(&second, &settings, world_host_open(world, &door, 512));
+    door_init(&second, &settings, world_host_open(world, &door, 4096));
     user[FAR] = connection_open(&second, NULL);
     run(50 * MS);
 }
@@ -323,6 +323,37 @@ static void each_element_is_popped_once_while_nodes_fail(void **state)
         }
     }
     CHECK(0, "EXISTS q", ":0");
+}
+
+/* A proxy waits for 2,048 keys, and polls further ones. Its other commands still find a place. */
+static void keys_beyond_the_limit_are_polled(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 3, KEYS = 720 };
+    struct connection *blocked[CLIENTS];
+    start_second();
+    struct connection *other = user[FAR];
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        char line[KEYS * 8], *end = line + sprintf(line, "BLPOP");
+        for (unsigned k = 0; k < KEYS; k++)
+            end += sprintf(end, " %u:%u", i, k);
+        sprintf(end, " 0");
+        user[FAR] = blocked[i] = connection_open(&second, NULL);
+        say(FAR, line);
+        run(50 * MS);
+    }
+    assert_int_equal(second.blocking.keys, CLIENTS * KEYS);
+    assert_int_equal(second.blocking.waits, 2048);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        char line[32];
+        sprintf(line, "RPUSH %u:%u job", i, KEYS - 1);
+        user[FAR] = other;
+        CHECK(FAR, line, ":1");
+        user[FAR] = blocked[i];
+        HAS(heard(FAR, 250 * MS), "job");
+        connection_close(blocked[i]);
+    }
+    user[FAR] = other;
 }
 
 /* ---- other commands that need real nodes ---- */
@@ -839,6 +870,7 @@ int main(int count, char **values)
         TEST(commands_behind_an_abandoned_one_do_not_run),
         TEST(no_element_is_lost_in_a_long_outage),
         TEST(each_element_is_popped_once_while_nodes_fail),
+        TEST(keys_beyond_the_limit_are_polled),
         TEST(ranges_by_text_span_scores),
         TEST(a_pipeline_of_scripts_may_outlast_the_timeout),
         TEST(messages_reach_channels_and_patterns),
