@@ -116,6 +116,7 @@ struct client_core {
     uint32_t seed_next;
     uint32_t seeds_refused;   /* bitmap: seeds with another protocol version */
     bool version_refused;     /* all seeds have one */
+    bool has_met_rate_limit;  /* of its account, at any time */
     uint32_t ring_unanswered; /* requests for the ring in a row */
     bool ring_too_large;      /* for this configuration */
     uint8_t seed_status;  /* last enum torc_status that a node gave instead of the ring; 0: none */

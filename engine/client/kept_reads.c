@@ -15,7 +15,7 @@ static void set_next_pause(struct client_request *request, uint64_t pause_us)
 uint32_t client_kept_pause_us(struct client_request *request, uint32_t delay_us)
 {
     const uint32_t pause_us = (uint32_t)request->argument;
-    if (pause_us == 0 || pause_us >= delay_us)
+    if (pause_us == 0)
         return delay_us;
     set_next_pause(request, UINT64_C(2) * pause_us);
     return pause_us;

@@ -24,7 +24,8 @@ static inline bool client_may_be_kept(const struct client_request *request)
  */
 bool client_kept_send_quietly(struct client_core *core, struct client_request *request);
 
-/* Call when such a read has got BUSY with that delay. Returns the pause until it is repeated. */
+/* Call when a BUSY with that delay says that the read is kept. Returns the pause until its next
+ * try. */
 uint32_t client_kept_pause_us(struct client_request *request, uint32_t delay_us);
 
 #endif

@@ -64,6 +64,7 @@ static void later(
 {
     core->counters.busy += reply->status == TORC_STATUS_BUSY;
     core->counters.not_ready += reply->status == TORC_STATUS_NOT_READY;
+    core->has_met_rate_limit |= reply->status == TORC_STATUS_RATE_LIMIT;
     request->hint = (uint8_t)reply->status;
     /* C7: the results that occupy the head's room may be waiting for this write's slot. */
     if (request->large != CLIENT_NO_LARGE && reply->status == TORC_STATUS_BUSY &&
@@ -78,7 +79,8 @@ static void later(
             client_put_fragments_sign(core, large);
         client_large_want_again(core, large, large->fragments, 0);
     }
-    const bool is_kept = reply->status == TORC_STATUS_BUSY && client_may_be_kept(request);
+    const bool is_kept = reply->status == TORC_STATUS_BUSY && client_may_be_kept(request) &&
+                         reply->version == WIRE_LOOKUP_IS_KEPT;
     const uint32_t delay_us =
         is_kept ? client_kept_pause_us(request, reply->delay_us) : reply->delay_us;
     client_delay(core, request, (uint64_t)delay_us * 1000);

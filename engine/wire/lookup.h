@@ -16,6 +16,8 @@ enum wire_lookup_mode {
     WIRE_LOOKUP_WOKEN = 3,        /* it answers; members give this mode to the reads they keep */
 };
 
+#define WIRE_LOOKUP_IS_KEPT 1u /* the version in a BUSY for a read that is kept */
+
 /* The mode is the upper half of the argument. */
 static inline uint32_t wire_lookup_mode(uint64_t argument)
 {

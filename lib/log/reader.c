@@ -231,8 +231,15 @@ void olog_reader_receive(struct torc_log *log)
 
 static bool polls(const struct torc_log *log)
 {
-    const struct ring *ring = log->host.acts->core->ring;
-    return log->options.read_interval_ns != 0 || ring == NULL || ring->level < LEVEL_0_5;
+    const struct client_core *core = log->host.acts->core;
+    const struct olog_reader *reader = &log->reader;
+    if (log->options.read_interval_ns != 0 || core->ring == NULL || core->ring->level < LEVEL_0_5)
+        return true;
+    /* A read for each batch would use up a rate that the account's other calls need. */
+    if (core->has_met_rate_limit)
+        return true;
+    /* The kept read should have been answered by now, and may not be repeated for a long time. */
+    return reader->kept.is_sent && !is_at(reader, reader->kept.anchor);
 }
 
 static void send_kept(struct torc_log *log)

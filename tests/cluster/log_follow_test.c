@@ -6,10 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/core.h"
 #include "engine/cluster/state.h"
 #include "engine/node/internal.h"
 #include "engine/store/kv/kv_store.h"
 #include "engine/store/watch/kept_reads.h"
+#include "engine/store/watch/watches.h"
 #include "engine/wire/level.h"
 #include "lib/log/log.h"
 #include "tests/harness/divide.h"
@@ -22,7 +24,7 @@
 #define SAMPLES  8192u
 
 /* With max_lag, a tail that was idle has no read lease. The first kept read then asks the head for
- * a read index, and all others share the next one. */
+ * a read index, and the others share the next one. */
 #define TRIPS_AFTER_PAUSE 8u
 
 struct program {
@@ -161,7 +163,7 @@ static void open_log(struct program *program, const char *name, uint64_t interva
 /* To the log that the program has opened last. */
 static void append_bytes(struct program *program, size_t bytes)
 {
-    static uint64_t entry[1024];
+    static uint64_t entry[8192];
     entry[0] = world_now_ns(scene.world);
     assert_int_equal(
         torc_log_append(program->logs, (struct torc_bytes){entry, bytes}, 0, answered, program), 0);
@@ -427,11 +429,12 @@ static void readers_beyond_the_pool_need_one_more_round_trip(void **state)
     (void)state;
     begin((struct world_config){0});
     const struct kept_reads *pool = at_tail()->machine->kept_reads;
-    const unsigned handles = pool->capacity + 10u;
+    const unsigned handles = pool->capacity + 100u;
     for (unsigned i = 0; i < handles; i++)
         open_log(other, "log", 0);
     run(100 * MS);
     assert_int_equal(pool->used, pool->capacity);
+    assert_int_equal(at_tail()->machine->watches->waiters.used, handles + 2 - pool->capacity);
     other->applied = 0;
     append(writer);
     run_trips(4);
@@ -443,6 +446,22 @@ static void readers_beyond_the_pool_need_one_more_round_trip(void **state)
     world_cut(scene.world, WORLD_CLIENT_HOST + client_of(other), tail(), true);
     run(1000 * MS);
     assert_in_range(pool->used, 0, 2);
+    end();
+}
+
+static void one_step_copies_a_long_entry_only_a_few_times(void **state)
+{
+    (void)state;
+    begin((struct world_config){0});
+    for (unsigned i = 0; i < 12; i++)
+        open_log(other, "log", 0);
+    run(100 * MS);
+    world_zero_counters(scene.world);
+    append_bytes(writer, 60000);
+    assert_true(world_run_until(scene.world, is_answered, NULL, 100 * MS));
+    assert_in_range(WORLD_COUNTER(scene.world, tail(), lists_read), 1, 5);
+    run(MS);
+    assert_int_equal(other->applied, 12 * scene.appended);
     end();
 }
 
@@ -469,6 +488,21 @@ static void a_lost_packet_costs_about_as_long_as_the_log_was_idle(void **state)
     world_heal(scene.world);
     append(writer);
     run(3 * MS);
+    assert_int_equal(reader->applied, scene.appended);
+    end();
+}
+
+static void a_reader_that_knows_of_a_lost_answer_polls(void **state)
+{
+    (void)state;
+    begin((struct world_config){0});
+    run(2100 * MS);
+    world_cut(scene.world, tail(), WORLD_CLIENT_HOST + client_of(reader), true);
+    append_and_wait(writer);
+    world_heal(scene.world);
+    append_and_wait(reader);
+    append(writer);
+    run(2 * MS);
     assert_int_equal(reader->applied, scene.appended);
     end();
 }
@@ -553,7 +587,8 @@ static void changed(void *context, enum torc_status status, const struct wire_an
     *(enum torc_status *)context = status;
 }
 
-static const struct account *change_account(uint32_t what, struct account account)
+static const struct account *change_account(
+    struct program *admin, uint32_t what, struct account account)
 {
     const struct {
         struct wire_admin admin;
@@ -561,11 +596,65 @@ static const struct account *change_account(uint32_t what, struct account accoun
     } change = {{.request = what, .verb = WIRE_VERB_ACCOUNT, .first = what}, account};
     enum torc_status status = TORC_STATUS_TIMED_OUT;
     assert_int_equal(
-        client_core_admin(writer->core, (const void *)&change, UINT64_MAX, changed, &status), 0);
-    wake(writer);
-    run(300 * MS);
+        client_core_admin(admin->core, (const void *)&change, UINT64_MAX, changed, &status), 0);
+    wake(admin);
+    for (unsigned i = 0; i < 300 && status != TORC_STATUS_OK; i++)
+        run(MS);
     assert_int_equal(status, TORC_STATUS_OK);
+    run(30 * MS); /* until all workers have the ring */
     return account_named(&world_newest(scene.world)->accounts, account.name);
+}
+
+/* Lets the third program read the log. */
+static struct account open_with_account(uint32_t rate)
+{
+    struct account account = *change_account(writer, WIRE_ACCOUNT_ADD,
+        (struct account){.salt = 1, .rights = ACCOUNT_READ, .rate = rate, .name = "me"});
+    world_client_account(scene.world, client_of(other), &account);
+    start_program(other, account.id);
+    open_log(other, "log", 0);
+    run(50 * MS);
+    return account;
+}
+
+static void a_reader_that_exceeds_its_rate_polls(void **state)
+{
+    (void)state;
+    begin(shipped);
+    (void)open_with_account(4000);
+    for (unsigned i = 0; i < 10 && !other->core->has_met_rate_limit; i++)
+        append_at(20000, 500);
+    run(100 * MS);
+    const uint64_t reads = other->acts.counters.lists;
+    append_at(20000, 400);
+    assert_in_range(other->acts.counters.lists - reads, 15, 25);
+    run(2 * MS);
+    assert_int_equal(other->applied, scene.appended);
+    end();
+}
+
+static void a_read_that_waited_through_a_new_ring_is_not_kept(void **state)
+{
+    struct tale_loss loss = {.type = WIRE_FRAME_READ_INDEX_REPLY, .count = 100000};
+    (void)state;
+    begin((struct world_config){.distrusts_clock = 7}); /* so each read waits for a read index */
+    world_lose_if(scene.world, tale_lose, &loss);
+    run(3 * MS);
+    world_cut(scene.world, WORLD_CLIENT_HOST + client_of(reader), tail(), true);
+    world_cut(scene.world, WORLD_CLIENT_HOST + client_of(writer), tail(), true);
+    start_program(other, 0);
+    client_core_look(other->core);
+    wake(other);
+    run(10 * MS);
+    (void)change_account(
+        other, WIRE_ACCOUNT_ADD, (struct account){.salt = 1, .rights = ACCOUNT_READ, .name = "me"});
+    const struct chain *chain = &at_tail()->chains.chain[at_tail()->by_place[0]];
+    assert_int_not_equal(chain->read_first, VNODE_NO_WAIT);
+    loss.count = 0;
+    run(100 * MS);
+    assert_int_equal(chain->read_first, VNODE_NO_WAIT);
+    assert_int_equal(at_tail()->machine->kept_reads->used, 0);
+    end();
 }
 
 static void a_revoked_key_gets_no_further_entry(void **state)
@@ -573,17 +662,12 @@ static void a_revoked_key_gets_no_further_entry(void **state)
     (void)state;
     for (uint32_t what = WIRE_ACCOUNT_RENEW; what <= WIRE_ACCOUNT_REMOVE; what++) {
         begin(shipped);
-        struct account account = *change_account(
-            WIRE_ACCOUNT_ADD, (struct account){.salt = 1, .rights = ACCOUNT_READ, .name = "me"});
-        world_client_account(scene.world, client_of(other), &account);
-        start_program(other, account.id);
-        open_log(other, "log", 0);
-        run(50 * MS);
+        struct account account = open_with_account(0);
         next_entry_takes(TRIPS_AFTER_PAUSE);
         assert_int_equal(other->applied, scene.appended);
         const unsigned values = scene.values[2];
         account.salt += what == WIRE_ACCOUNT_RENEW;
-        (void)change_account(what, account);
+        (void)change_account(writer, what, account);
         next_entry_takes(TRIPS_AFTER_PAUSE);
         run(100 * MS);
         assert_int_equal(scene.values[2], values);
@@ -605,11 +689,15 @@ TEST_GROUP(log_follow)
         cmocka_unit_test(below_level_5_readers_poll),
         cmocka_unit_test(other_keys_neither_wake_a_kept_read_nor_pay_for_it),
         cmocka_unit_test(readers_beyond_the_pool_need_one_more_round_trip),
+        cmocka_unit_test(one_step_copies_a_long_entry_only_a_few_times),
         cmocka_unit_test(a_lost_packet_costs_about_as_long_as_the_log_was_idle),
+        cmocka_unit_test(a_reader_that_knows_of_a_lost_answer_polls),
         cmocka_unit_test(a_late_answer_ends_no_sync),
         cmocka_unit_test(a_reader_outlasts_a_member_that_dies_or_lags),
         cmocka_unit_test(readers_follow_their_logs_through_a_split),
         cmocka_unit_test(a_tail_whose_lease_has_ended_refuses_its_kept_read),
+        cmocka_unit_test(a_reader_that_exceeds_its_rate_polls),
+        cmocka_unit_test(a_read_that_waited_through_a_new_ring_is_not_kept),
         cmocka_unit_test(a_revoked_key_gets_no_further_entry),
     };
     return GROUP_RUN(tests);

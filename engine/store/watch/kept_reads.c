@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/replication/prompt.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/store/tx/lists.h"
 #include "engine/store/watch/watches.h"
@@ -12,6 +13,11 @@
 #define READS_MAX        2048u
 #define STORE_BYTES_EACH (2u << 20) /* between these limits, for each read */
 #define REQUEST_BYTES    336u       /* enough for an ordered log with the longest name */
+
+/* Many readers must neither stall the worker with copies of a long entry, nor take all places of
+ * the reads that wait for a read index. So beyond these amounts, a step sends only hints. */
+#define STEP_BYTES (256u << 10)
+#define STEP_WAITS 32u
 
 #define KEEP_NS   (WIRE_WAIT_US * UINT64_C(1500)) /* clients add up to a quarter to a delay */
 #define EXPIRE_NS 125000000u
@@ -108,9 +114,23 @@ static void key_written(void *context, uint16_t bucket, struct torc_bytes key)
     }
 }
 
+/* C13. A read that waits for a read index came under the old ring, so it must not be kept later. */
+static void forbid_keeping(struct vnode_set *set, const struct chain *chain)
+{
+    for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next) {
+        struct wire_request *request = (struct wire_request *)set->wait[i].request;
+        if (request->operation != WIRE_OP_LOOKUP)
+            continue;
+        request->argument = wire_lookup_argument(WIRE_LOOKUP_NOW);
+        wire_request_sign(request);
+    }
+}
+
 void kept_reads_follow_ring(struct vnode_set *set)
 {
     struct kept_reads *pool = set->machine->kept_reads;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        forbid_keeping(set, &set->chains.chain[i]);
     for (uint32_t i = 0; i < pool->capacity && pool->used != 0; i++)
         while (pool->by_key[i] != 0)
             wake(pool, pop(pool, &pool->by_key[i]));
@@ -122,17 +142,23 @@ void kept_reads_answer(struct vnode_set *set)
     const struct torc_burst *burst = set->outbox.burst;
     /* The links get half of the buffers that are left, so that many readers delay no write. */
     const uint32_t tx_end = (burst->tx_used + burst->tx_count + 1) / 2;
+    const struct answers *results = &set->machine->lists->of_reads;
+    const uint64_t results_end = results->next + STEP_BYTES;
+    uint32_t waits = 0;
     TORC_ASSERT(set->burst.entries == 0);
     while (pool->woken != 0 && burst->tx_used < tx_end) {
         const uint16_t number = pop(pool, &pool->woken);
         const struct kept_read *kept = &pool->read[number];
+        const bool has_run_enough = results->next >= results_end || waits == STEP_WAITS;
+        const uint16_t wait_free = set->wait_free;
         /* C13. A new ring may have revoked the key that signed the read, which only the check of a
          * packet can tell. So the client gets a hint, and sends the read again. */
-        if (kept->revision != set->ring->revision)
+        if (kept->revision != set->ring->revision || has_run_enough)
             vnode_reply(set, &kept->caller, TORC_STATUS_BUSY, 0, 0);
         else
             vnode_read(set, (const struct wire_frame *)kept->frame,
                 (struct vnode_client){.address = kept->caller.address});
+        waits += set->wait_free != wait_free;
         release(set, number);
     }
 }
@@ -213,11 +239,12 @@ bool kept_reads_take(
     const bool may_wait = mode == WIRE_LOOKUP_KEEP || mode == WIRE_LOOKUP_KEEP_QUIETLY;
     if (!may_wait || !ends_without_elements(results))
         return false;
+    prompt_ask(set, read->vnode); /* a client that cannot reach the tail waits at another member */
     if (!keep(set, read)) {
         COUNT(set->counters->reads_not_kept);
         watches_delay_for_key(set, read->vnode, &read->caller, lists_request_key(read->request));
     } else if (mode == WIRE_LOOKUP_KEEP) {
-        vnode_reply(set, &read->caller, TORC_STATUS_BUSY, 0, WIRE_WAIT_US);
+        vnode_reply(set, &read->caller, TORC_STATUS_BUSY, WIRE_LOOKUP_IS_KEPT, WIRE_WAIT_US);
     }
     return true;
 }

@@ -348,7 +348,8 @@ static void echo_send_reply(
         place->hints--;
         return;
     }
-    if (place != NULL && place->keeps != 0 && is_busy_for(reply, WIRE_WAIT_US)) {
+    if (place != NULL && place->keeps != 0 && reply->version == WIRE_LOOKUP_IS_KEPT &&
+        is_busy_for(reply, WIRE_WAIT_US)) {
         place->keeps--;
         HAPPENED(kept_read, 1);
         return;
