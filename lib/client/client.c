@@ -539,17 +539,23 @@ static uint32_t too_long(const struct torc_client *client, struct torc_addr *to)
                                                                             : 0;
 }
 
-/* Returns true if more packets may be waiting. */
-static bool receive(struct torc_client *client, struct torc_rx *rx, uint32_t *count)
+/* Fills in the burst's packets and its time, which is later than their arrival. Returns true if
+ * more packets may be waiting. */
+static bool receive(struct torc_client *client, struct torc_rx *rx, struct torc_burst *burst)
 {
     const bool had_full_burst = client->had_full_burst;
+    /* is_idle may have taken packets from the program's driver already. */
+    const bool has_taken = client->program != NULL && client->program->queue[0].count != 0;
+    burst->now_ns = client_now_ns();
     /* That saves a system call. Other drivers also serve their port when they receive. */
     if (!client->is_on_port && client->descriptor >= 0 && !had_full_burst &&
         client_core_only_sends(client->core))
         return false;
-    *count = client->net->ops->receive(client->net, 0, rx, TORC_RX_BURST, client_now_ns());
-    client->had_full_burst = *count == TORC_RX_BURST;
-    return client->had_full_burst || (had_full_burst && *count != 0);
+    burst->rx_count = client->net->ops->receive(client->net, 0, rx, TORC_RX_BURST, burst->now_ns);
+    if (burst->rx_count != 0 && !has_taken)
+        burst->now_ns = client_now_ns();
+    client->had_full_burst = burst->rx_count == TORC_RX_BURST;
+    return client->had_full_burst || (had_full_burst && burst->rx_count != 0);
 }
 
 static void turn(struct torc_client *client, void *unused)
@@ -558,9 +564,8 @@ static void turn(struct torc_client *client, void *unused)
     const struct torc_net_ops *ops = client->net->ops;
     struct torc_rx rx[TORC_RX_BURST];
     struct torc_burst burst = {.rx = rx, .tx = client->tx};
-    const bool has_more = receive(client, rx, &burst.rx_count);
+    const bool has_more = receive(client, rx, &burst);
     burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
-    burst.now_ns = client_now_ns();
     struct seal *seal = client->seal.seal;
     if (seal != NULL) {
         look_at_keys(client, burst.now_ns);
@@ -669,6 +674,8 @@ void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_
 /* A program polls in its packet loop, mostly in vain. True if a turn would do nothing. */
 static bool is_idle(const struct torc_client *client)
 {
+    if (client->wake_ns == 0) /* after a new call; this saves reading the clock */
+        return false;
     const uint64_t now_ns = client_now_ns();
     return now_ns < client->wake_ns && client_is_valid(client) && !client->unsettled.is_kept &&
            !program_net_has_packets(client->program, 0, now_ns);
@@ -678,7 +685,7 @@ static __attribute__((noinline)) int poll_for(struct torc_client *client, uint64
 {
     if (client->is_of_worker) /* or a loop that polls only the client would never end */
         return -TORC_EINVAL;
-    const uint64_t until = client_deadline(timeout_ns);
+    const uint64_t until = timeout_ns != 0 ? client_deadline(timeout_ns) : 0;
     client->ended = 0;
     const int status = client_ready(client);
     if (status != 0)

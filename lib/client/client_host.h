@@ -80,7 +80,6 @@ struct client_unsettled {
 
 struct torc_client {
     struct client_core *core;
-    struct client_config config;
     uint32_t requests; /* slots. The core takes more calls, for what lists do in the background */
     void *memory;
     size_t memory_bytes;
@@ -95,8 +94,6 @@ struct torc_client {
     uint64_t process;            /* client_process of the one that made the client */
     uint64_t valid_in;           /* the same; CLIENT_NOWHERE: the client must be renewed first */
     bool is_closed;              /* from a callback: it is stopped after this turn */
-    char failure[256];           /* why it was renewed last, or cannot be; "": it was not */
-    char silence[768];           /* the text of torc_client_trouble, if nodes do not answer */
     uint64_t refresh_ns;         /* when to look for a newer ring, */
     uint64_t refresh_calls;      /* unless counters.calls is still this */
     uint64_t seeds_ns;           /* when client_seeds_follow is due */
@@ -111,15 +108,9 @@ struct torc_client {
     uint64_t wake_ns;
     uint64_t piece_ns; /* how long the last short piece of a frozen scan took */
     /* Where the client has a key file or an account. */
-    struct seal_policy policy;
-    struct seal_policy next_policy; /* of the file, if that has another account now; else all 0 */
     struct seal_keys keys;
     struct host_seal seal;
-    struct host_keys_watch watch;
-    uint64_t look_ns; /* the next look at it */
-    struct torc_tx tx[TORC_TX_BURST];
-    struct seeds seeds;
-    struct client_accounts accounts;
+    uint64_t look_ns; /* the next look at the file */
     struct torc_watcher *watchers;
     struct torc_log *logs;
     struct client_usage *usage;     /* of the torc_client_usage under way */
@@ -132,6 +123,17 @@ struct torc_client {
     void *changed_context;
     struct client_tie *tie; /* to the worker, until the client or its node stops */
     uint64_t tie_serial;    /* of the node's policy */
+
+    /* The large members come last, so that a turn touches few pages. */
+    struct torc_tx tx[TORC_TX_BURST];
+    struct client_config config;
+    struct seal_policy policy;
+    struct seal_policy next_policy; /* of the file, if that has another account now; else all 0 */
+    struct host_keys_watch watch;
+    struct seeds seeds;
+    struct client_accounts accounts;
+    char failure[256]; /* why it was renewed last, or cannot be; "": it was not */
+    char silence[768]; /* the text of torc_client_trouble, if nodes do not answer */
 };
 
 /* ---- client_seeds.c ---- */
