@@ -340,6 +340,8 @@ static uint64_t wake_at(const struct client_core *core)
 
 void client_core_step(struct client_core *core, struct torc_burst *burst)
 {
+    if (burst->now_ns - core->now_ns >= CLIENT_AWAY_NS)
+        core->cold_until_ns = burst->now_ns + CLIENT_AWAY_NS;
     core->now_ns = burst->now_ns;
     core->burst = burst;
     core->waking = false;

@@ -26,8 +26,10 @@
 #include "engine/client/tables.h"
 #include "engine/wire/fragments.h"
 
-/* The sessions of fewer partitions stay in a near cache, so a prefetch would only cost time. */
+/* The sessions of fewer partitions stay in a near cache, so a prefetch would only cost time. But a
+ * program that has done other work for CLIENT_AWAY_NS has probably displaced them. */
 #define CLIENT_PREFETCH_PARTITIONS 1024u
+#define CLIENT_AWAY_NS             100000u
 
 #define CLIENT_SENDERS 64u
 
@@ -69,6 +71,7 @@ struct client_alias {
 struct client_core {
     struct client_config config;
     uint64_t now_ns;
+    uint64_t cold_until_ns;   /* CLIENT_AWAY_NS after the first step that followed such a pause */
     struct torc_burst *burst; /* of the step under way, else NULL */
     struct prng prng;
     bool stopped;
@@ -192,6 +195,13 @@ static inline bool client_is_silent(const struct client_destination *destination
 static inline uint32_t client_packet_bytes(const struct client_core *core, uint32_t udp_bytes)
 {
     return udp_bytes + (core->config.is_signed ? 0 : WIRE_AUTH_BYTES);
+}
+
+/* True if the sessions of several calls are best loaded together, before any of them is needed. */
+static inline bool client_sessions_are_cold(const struct client_core *core)
+{
+    return core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS ||
+           core->now_ns < core->cold_until_ns;
 }
 
 /* Call it for any answer of the destination. */

@@ -33,7 +33,7 @@ static bool sender_is_current(struct client_core *core, const struct wire_packet
     return false;
 }
 
-/* With many partitions, the sessions of these answers are in no near cache. Loads all of them. */
+/* Loads the sessions of all writes that the packet answers. */
 static __attribute__((noinline)) void prefetch_answered(
     const struct client_core *core, const struct wire_view *view)
 {
@@ -42,7 +42,10 @@ static __attribute__((noinline)) void prefetch_answered(
         const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);
         if (partition == RING_NO_PLACE || frame->type != WIRE_FRAME_REPLY)
             continue;
-        const uint64_t number = ((const struct wire_reply *)frame)->number & core->session_mask;
+        const struct wire_reply *reply = (const struct wire_reply *)frame;
+        if (reply->session.number == 0) /* a read */
+            continue;
+        const uint64_t number = reply->number & core->session_mask;
         touch(&core->sessions[partition]);
         touch(&core->numbers[(size_t)partition * core->config.session_window + number]);
     }
@@ -62,7 +65,7 @@ static __attribute__((noinline, flatten)) void replies(
         client_marked(core, view->header.sender_worker);
     if (TORC_UNLIKELY(core->answers.watched != 0))
         client_answers_note(core, view);
-    if (core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
+    if (view->header.frames > 1 && client_sessions_are_cold(core))
         prefetch_answered(core, view);
     const uint8_t *cursor = view->frames;
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {

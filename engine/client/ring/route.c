@@ -511,7 +511,7 @@ static __attribute__((noinline, flatten)) void dispatch_others(
     }
 }
 
-/* With many partitions, a write's session is in no near cache. Prefetches all of them. */
+/* Routes the usual writes among the new calls, and loads their sessions. */
 static __attribute__((noinline)) void prefetch_submitted(struct client_core *core, uint32_t end)
 {
     for (uint32_t i = core->submitted_taken; i != end; i++) {
@@ -540,7 +540,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
      */
     const uint32_t end = core->submitted_put;
     TORC_ASSERT(core->ring != NULL || !core->is_plain);
-    if (core->ring != NULL && core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
+    if (end - core->submitted_taken > 1 && core->ring != NULL && client_sessions_are_cold(core))
         prefetch_submitted(core, end);
     while (core->submitted_taken != end) {
         struct client_request *request = submitted_at(core, core->submitted_taken++);
