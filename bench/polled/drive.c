@@ -37,7 +37,7 @@ static bool submit(struct load_call *call)
 static uint64_t send_calls(uint32_t client)
 {
     if (has_new_calls[client])
-        rig_send(rig, client);
+        (void)torc_client_poll(rig_client(rig, client), 0);
     has_new_calls[client] = false;
     return 0;
 }

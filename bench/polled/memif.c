@@ -6,6 +6,7 @@
 
 #include <torc/client.h>
 
+#include "bench/memory.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 
 #define SUBNET     0x0a4d0000u /* 10.77.0.0, which exists only inside the rig */
@@ -15,6 +16,9 @@
  * default of 2,048 bytes, the starts of all frames would also compete for the same cache sets. */
 #define DESCRIPTORS  1024u
 #define BUFFER_BYTES 1600u
+
+#define POOL_BUFFERS 8191u
+#define POOL_BYTES   ((size_t)20 << 20)
 
 #define RELAY_TYPE 0x88b5u /* the EtherType for local experiments */
 
@@ -29,9 +33,20 @@ static uint16_t destination_of(const struct rte_mbuf *frame)
     return (rte_pktmbuf_mtod(frame, const uint8_t *)[FRAME_MAC_BYTES - 1] - 1u) % ENDS;
 }
 
-static uint16_t port_of(const struct memif *memif, unsigned end)
+/* DPDK runs without hugepages here, but a card's buffers are on them. So this pool, which replaces
+ * that of the mesh, asks the kernel for transparent ones. */
+static struct rte_mempool *create_pool(void)
 {
-    return ((const struct dpdk_net *)memif->net[end])->port;
+    struct rte_mempool *pool =
+        rte_mempool_create_empty("rig", POOL_BUFFERS, sizeof(struct rte_mbuf) + DPDK_BUFFER_BYTES,
+            DPDK_CACHE, sizeof(struct rte_pktmbuf_pool_private), SOCKET_ID_ANY, 0);
+    if (pool == NULL)
+        errx(1, "DPDK cannot create a pool of buffers");
+    rte_pktmbuf_pool_init(pool, NULL);
+    if (rte_mempool_populate_iova(pool, bench_memory(POOL_BYTES), 0, POOL_BYTES, NULL, NULL) <= 0)
+        errx(1, "DPDK cannot fill its pool of buffers");
+    rte_mempool_obj_iter(pool, rte_pktmbuf_init, NULL);
+    return pool;
 }
 
 /* Of two processes, the one with the lower number listens. */
@@ -81,6 +96,13 @@ void memif_open(struct memif *memif, const struct layout *layout, unsigned proce
         torc_dpdk_mesh_open(&mesh, memif->net, error, sizeof error) != 0)
         errx(1, "%s", error);
     (void)rmdir(rte_eal_get_runtime_dir()); /* it stays empty, and a signal would leave it behind */
+    struct rte_mempool *pool = create_pool();
+    for (unsigned end = 0; end < ENDS; end++) {
+        struct dpdk_queue *queue = dpdk_queue_of(memif->net[end], 0);
+        queue->pool = pool;
+        memif->queue[end] = rte_ring_lookup(queue->net->device.name);
+        TORC_ASSERT(memif->queue[end] != NULL);
+    }
 
     for (unsigned peer = process + 1; peer < layout->processes; peer++)
         open_link(memif, peer, run);
@@ -93,9 +115,9 @@ void memif_open(struct memif *memif, const struct layout *layout, unsigned proce
 }
 
 /* Like a switch, it drops the frames that do not fit into the queue. */
-static void transmit(uint16_t port, uint16_t queue, struct rte_mbuf **frame, uint16_t count)
+static void transmit(uint16_t port, struct rte_mbuf **frame, uint16_t count)
 {
-    const uint16_t sent = rte_eth_tx_burst(port, queue, frame, count);
+    const uint16_t sent = rte_eth_tx_burst(port, 0, frame, count);
     if (sent < count)
         rte_pktmbuf_free_bulk(frame + sent, count - sent);
 }
@@ -126,8 +148,8 @@ static void deliver(struct memif *memif, struct rte_mbuf *frame)
 {
     const uint16_t end = destination_of(frame);
     if (rte_pktmbuf_mtod(frame, struct rte_ether_hdr *)->ether_type != RTE_BE16(RELAY_TYPE)) {
-        /* On every port of a mesh, send queue i leads to port i. */
-        transmit(port_of(memif, 0), end, &frame, 1);
+        if (rte_ring_sp_enqueue(memif->queue[end], frame) != 0)
+            rte_pktmbuf_free(frame);
     } else if (end != END_CLIENT) {
         relay_from(memif, end, frame);
     } else {
@@ -151,6 +173,11 @@ bool memif_receive(struct memif *memif)
     return has_received;
 }
 
+bool memif_has_frames(const struct memif *memif, unsigned end)
+{
+    return !rte_ring_empty(memif->queue[end]);
+}
+
 void memif_send(const struct memif *memif)
 {
     struct rte_mbuf *frame[TORC_TX_BURST];
@@ -158,8 +185,9 @@ void memif_send(const struct memif *memif)
         const unsigned peer = memif->layout->process_of[end];
         if (peer == memif->process)
             continue;
-        const uint16_t count = rte_eth_rx_burst(port_of(memif, end), 0, frame, TORC_TX_BURST);
+        const uint16_t count = (uint16_t)rte_ring_sc_dequeue_burst(
+            memif->queue[end], (void **)frame, TORC_TX_BURST, NULL);
         if (count != 0)
-            transmit(memif->link[peer], 0, frame, count);
+            transmit(memif->link[peer], frame, count);
     }
 }

@@ -23,12 +23,15 @@
 
 #include "bench/polled/layout.h"
 
+struct rte_ring;
+
 struct memif {
     const struct layout *layout;
     unsigned process;
-    struct torc_net *net[ENDS]; /* by end */
-    uint16_t link[ENDS];        /* by process: the DPDK port that leads there */
-    bool awaits_relay;          /* the frame of memif_relay has not returned yet */
+    struct torc_net *net[ENDS];   /* by end */
+    struct rte_ring *queue[ENDS]; /* by end: the frames that have arrived at its port */
+    uint16_t link[ENDS];          /* by process: the DPDK port that leads there */
+    bool awaits_relay;            /* the frame of memif_relay has not returned yet */
 };
 
 struct torc_addr memif_address(unsigned end);
@@ -41,6 +44,9 @@ void memif_open(struct memif *memif, const struct layout *layout, unsigned proce
 /* Passes the frames that other processes have sent to the ports of this one's ends, and sends the
  * relay's frame on. Returns true if there were any. */
 bool memif_receive(struct memif *memif);
+
+/* True if frames wait at the port of an end. */
+bool memif_has_frames(const struct memif *memif, unsigned end);
 
 /* Passes the frames that this process's ends have sent to the other processes. */
 void memif_send(const struct memif *memif);

@@ -3,7 +3,7 @@
 # Three nodes and their clients in polling processes (rig.h), which use the shared libraries. DPDK's
 # own flags name an old -march, so ours is given again behind them.
 rig_args = ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : [])
-rig = static_library('bench_rig', files('layout.c', 'memif.c', 'processes.c', 'rig.c', 'shared_port.c'),
+rig = static_library('bench_rig', files('layout.c', 'memif.c', 'processes.c', 'rig.c', 'shared_port.c'), bench_memory,
   c_args: rig_args, include_directories: [include, root], dependencies: libdpdk)
 rig_dep = declare_dependency(link_with: [rig, libtorc, libtorc_node], compile_args: rig_args,
   dependencies: [host_config_dep, net_dpdk_dep, processor_dep])

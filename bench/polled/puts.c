@@ -34,7 +34,7 @@ struct writer {
 static void wait_until_fewer_than(const struct writer *writer, unsigned calls)
 {
     if (torc_client_pending(writer->client) >= calls)
-        rig_send(writer->rig, 0);
+        (void)torc_client_poll(writer->client, 0);
     while (torc_client_pending(writer->client) >= calls)
         rig_turn(writer->rig);
 }

@@ -20,11 +20,13 @@
 #include "engine/base/assert.h"
 #include "engine/base/histogram.h"
 
-#define SLEEP_MAX_NS  10000000u /* so that a process notices the end of the run */
-#define UNTIMED_TURNS 64u /* idle ones, in which reading the clock would delay the next packet */
-#define STALLED_NS    500000u
-#define NAP_NS        50000u
-#define ATTEMPTS      5u /* at a run that is not disturbed */
+#define SLEEP_MAX_NS    10000000u /* so that a process notices the end of the run */
+#define UNTIMED_TURNS   1024u     /* idle ones, in which reading the clock would delay a packet */
+#define TIMER_TURNS     256u      /* with DPDK, an end without packets is polled once in so many */
+#define CLIENTS_AT_ONCE 4u        /* that one turn polls */
+#define STALLED_NS      500000u
+#define NAP_NS          50000u
+#define ATTEMPTS        5u /* at a run that is not disturbed */
 
 /* What the processes of a run share. */
 struct meeting {
@@ -51,9 +53,11 @@ struct rig {
     struct shared_port port; /* of the clients, with DPDK */
     struct torc_client *client[RIG_CLIENTS_MAX];
     unsigned clients;             /* that this process has started */
-    unsigned next_client;         /* whose timers the next turn runs */
     uint64_t epoch;               /* of the ring with which the load began */
     struct torc_node *node[ENDS]; /* by id; NULL if another process has it */
+    bool was_busy[ENDS];          /* by id: the node's last poll has asked for another at once */
+    uint64_t receivers; /* a bit for each client that has yet to read its part of a burst */
+    uint64_t turns, client_turns; /* the second counts those that ran a client's timers */
     uint64_t idle_turns;          /* in a row */
     uint64_t idle_since_ns;       /* when they reached UNTIMED_TURNS */
 };
@@ -92,44 +96,14 @@ static void nap_if_stalled(struct rig *rig)
         os_sleep(NAP_NS);
 }
 
-/* Polls the clients that have packets, and one more for its timers. True if a call has ended. */
-static bool poll_clients(struct rig *rig)
+static void turn_with_sockets(struct rig *rig)
 {
-    uint64_t due = UINT64_C(1) << rig->next_client;
-    bool has_ended = false;
-    if (++rig->next_client == rig->clients)
-        rig->next_client = 0;
-    if (rig->plan.network == RIG_DPDK_POLLED)
-        due |= shared_port_receive(&rig->port);
-    for (; due != 0; due &= due - 1)
-        has_ended |= torc_client_poll(rig->client[__builtin_ctzll(due)], 0) > 0;
-    return has_ended;
-}
-
-void rig_send(struct rig *rig, unsigned client)
-{
-    (void)torc_client_poll(rig->client[client], 0);
-    if (rig->plan.network == RIG_DPDK_POLLED)
-        memif_send(&rig->memif);
-}
-
-void rig_turn(struct rig *rig)
-{
-    const bool has_memif = rig->plan.network == RIG_DPDK_POLLED;
     int64_t pause_ns = SLEEP_MAX_NS;
-    if (has_memif)
-        memif_receive(&rig->memif);
-    for (unsigned end = 0; end < ENDS; end++) {
-        if (rig->plan.layout.process_of[end] != rig->process)
-            continue;
-        if (end != END_CLIENT) {
-            const int64_t node_ns = torc_node_poll(rig->node[end], 0);
-            pause_ns = MIN(pause_ns, node_ns);
-        } else if (rig->clients != 0 && poll_clients(rig)) {
-            pause_ns = 0;
-        }
-        if (has_memif)
-            memif_send(&rig->memif);
+    if (rig->clients != 0 && torc_client_poll(rig->client[0], 0) > 0)
+        pause_ns = 0;
+    for (unsigned id = 1; id <= NODES; id++) {
+        const int64_t node_ns = rig->node[id] != NULL ? torc_node_poll(rig->node[id], 0) : pause_ns;
+        pause_ns = MIN(pause_ns, node_ns);
     }
     if (pause_ns <= 0)
         rig->idle_turns = 0;
@@ -137,6 +111,47 @@ void rig_turn(struct rig *rig)
         sleep_until_packet(rig, (uint64_t)pause_ns);
     else
         nap_if_stalled(rig);
+}
+
+/* On a core of its own, an end would not wait while another one is polled in vain. So an end is
+ * polled when it has packets, and otherwise only now and then, for its timers. */
+static void turn_with_dpdk(struct rig *rig)
+{
+    const bool runs_timers = ++rig->turns % TIMER_TURNS == 0 || rig->idle_turns > UNTIMED_TURNS;
+    (void)memif_receive(&rig->memif);
+    for (unsigned id = 1; id <= NODES; id++) {
+        if (rig->node[id] == NULL ||
+            !(runs_timers || rig->was_busy[id] || memif_has_frames(&rig->memif, id)))
+            continue;
+        rig->was_busy[id] = torc_node_poll(rig->node[id], 0) == 0;
+        if (rig->was_busy[id])
+            rig->idle_turns = 0;
+        memif_send(&rig->memif);
+    }
+    if (rig->clients != 0 && memif_has_frames(&rig->memif, END_CLIENT)) {
+        rig->receivers = shared_port_receive(&rig->port);
+        rig->idle_turns = 0;
+    }
+    if (rig->clients != 0 && (runs_timers || rig->receivers != 0))
+        rig->receivers |= UINT64_C(1) << rig->client_turns++ % rig->clients;
+    nap_if_stalled(rig);
+}
+
+void rig_turn(struct rig *rig)
+{
+    if (rig->plan.network != RIG_DPDK_POLLED) {
+        turn_with_sockets(rig);
+        return;
+    }
+    if (rig->clients != 0)
+        memif_send(&rig->memif); /* what the clients have sent since the last turn */
+    if (rig->receivers == 0)
+        turn_with_dpdk(rig);
+    /* The load then submits the next calls of these few while their memory is still cached. */
+    for (unsigned i = 0; i < CLIENTS_AT_ONCE && rig->receivers != 0; i++) {
+        (void)torc_client_poll(rig->client[__builtin_ctzll(rig->receivers)], 0);
+        rig->receivers &= rig->receivers - 1;
+    }
 }
 
 static void relay_turn(struct rig *rig)

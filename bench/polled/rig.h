@@ -68,9 +68,8 @@ unsigned rig_crossings(const struct rig *rig, uint32_t partition);
  * writes may then have had only two replicas. */
 bool rig_is_disturbed(const struct rig *rig);
 
-/* A load calls these instead of torc_client_poll. The first sends the calls that were submitted to
- * a client. The second polls each end of this process once. */
-void rig_send(struct rig *rig, unsigned client);
+/* Polls the ends of this process, and moves their packets. A load polls a client itself only after
+ * it has submitted calls to it. */
 void rig_turn(struct rig *rig);
 
 /* Sends one frame after the other around the relay (memif.h), and records how long each takes. No

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "bench/polled/shared_port.h"
 
-#include <err.h>
-
+#include "bench/memory.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 
 #define SEND_BUFFERS 2048u /* that all clients together may keep from the mesh's pool */
@@ -45,18 +44,17 @@ static void client_send(
     dpdk_send(client_of(net)->port, client_of(net)->number, tx, count, now_ns);
 }
 
-/* A queue's number decides from which UDP port it sends. It gets the routes of the first queue. */
-static void add_queue(struct dpdk_net *port, uint16_t number)
+/* The other clients get copies of the port's unused queue, with its routes. A queue's number
+ * decides from which UDP port it sends. */
+static void add_queues(struct dpdk_net *port, unsigned clients)
 {
-    const struct dpdk_queue *first = port->queue[0];
-    struct dpdk_queue *queue = dpdk_queue_create(port, number, first->pool);
-    if (queue == NULL)
-        errx(1, "DPDK has no memory for the queue of client %u", number);
-    queue->arp = false;
-    queue->neighbours = first->neighbours;
-    queue->lanes = first->lanes;
-    memcpy(queue->lane, first->lane, sizeof queue->lane);
-    port->queue[number] = queue;
+    struct dpdk_queue *copy = bench_memory(clients * sizeof *copy);
+    TORC_ASSERT(port->queue[0]->ready == 0 && port->queue[0]->unreleased == 0);
+    for (unsigned i = 1; i < clients; i++) {
+        copy[i] = *port->queue[0];
+        copy[i].number = (uint16_t)i;
+        port->queue[i] = &copy[i];
+    }
 }
 
 void shared_port_open(struct shared_port *shared, struct torc_net *port, unsigned clients)
@@ -70,9 +68,8 @@ void shared_port_open(struct shared_port *shared, struct torc_net *port, unsigne
     TORC_ASSERT(clients <= SHARED_PORT_CLIENTS);
     shared->port = port;
     shared->clients = clients;
+    add_queues((struct dpdk_net *)port, clients);
     for (unsigned i = 0; i < clients; i++) {
-        if (i != 0)
-            add_queue((struct dpdk_net *)port, (uint16_t)i);
         shared->client[i] = (struct shared_port_client){
             .net = {.ops = &ops, .queues = 1, .packet_bytes = port->packet_bytes},
             .port = port,
