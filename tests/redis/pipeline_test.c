@@ -228,6 +228,23 @@ static void test_a_busy_proxy_locks_no_reads_for_a_few_writes(void **state)
     }
 }
 
+static void test_a_busy_proxy_keeps_long_reads_out_of_the_log(void **state)
+{
+    (void)state;
+    char line[1100];
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
+    snprintf(line, sizeof line, "SET a %01000u\r\n", 1);
+    check(table, line, "+OK\r\n");
+    table->door.busy = 8;
+    const uint32_t before = played_list_count();
+    for (unsigned i = 0; i < 3; i++) { /* the first batch shows how long they are */
+        assert_true(push(table, "SET b 1\r\nGET a\r\nGET a\r\nGET a\r\n"));
+        check_start(table, "", "+OK\r\n$1000\r\n");
+        assert_int_equal(played_list_count() - before, 1);
+    }
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -237,6 +254,7 @@ int main(void)
         cmocka_unit_test(test_each_get_has_its_own_error),
         cmocka_unit_test(test_a_round_keeps_few_long_replies),
         cmocka_unit_test(test_a_busy_proxy_locks_no_reads_for_a_few_writes),
+        cmocka_unit_test(test_a_busy_proxy_keeps_long_reads_out_of_the_log),
         cmocka_unit_test(test_a_pipeline_may_be_sent_whole),
         cmocka_unit_test(test_a_client_that_never_reads_leaves_half_of_the_memory),
         cmocka_unit_test(test_nothing_runs_behind_a_quit),

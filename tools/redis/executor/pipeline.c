@@ -11,6 +11,7 @@
 #define CONNECTIONS_MANY 8u
 #define ACTIONS_MAX      256u
 #define BYTES_MAX        (128u << 10)
+#define RESULT_LONG      256u /* bytes, on average */
 
 static bool may_join(const struct command *command)
 {
@@ -55,16 +56,23 @@ static bool stays_home(struct home *home, const struct command *command)
     return true;
 }
 
-/* Returns how many of the waiting commands stay within one partition. Their batch is a single entry
- * of its log and locks nothing, so it pays however many connections write. */
+/*
+ * Returns how many of the waiting commands stay within one partition. Their batch is a single entry
+ * of its log and locks nothing, so it pays however many connections write.
+ *
+ * But each replica runs the reads of an entry, and keeps their results. A few writes do not make up
+ * for that if the results are long. Then it returns 0.
+ */
 static uint32_t length_in_one_partition(const struct connection *connection, uint16_t bucket)
 {
     struct home home = {connection->login->client, bucket, .partition = UINT32_MAX};
-    uint32_t commands = 0;
+    uint32_t commands = 0, writes = 0;
     for (const struct command *i = connection->waiting; may_join(i) && stays_home(&home, i);
-         i = i->next)
+         i = i->next) {
+        writes += (i->kind->flags & COMMAND_WRITE) != 0;
         commands++;
-    return commands;
+    }
+    return connection->has_long_results && 2 * writes < commands ? 0 : commands;
 }
 
 /*
@@ -103,6 +111,16 @@ static void refused(struct command *first, const struct task *task, const struct
     }
 }
 
+static void note_results(
+    struct connection *connection, const struct task *task, const struct torc_acted *acted)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < acted->count; i++)
+        bytes += acted->done[i].value.bytes + acted->done[i].elements.bytes;
+    connection->has_long_results = bytes > RESULT_LONG * acted->count;
+    gets_note_batch(connection, task->action, acted);
+}
+
 /* `task->context` is the command behind the last one. */
 static void ended(struct task *task, const struct torc_acted *acted)
 {
@@ -114,7 +132,7 @@ static void ended(struct task *task, const struct torc_acted *acted)
     const bool repeats = has_no_effect && connection->door->now_ns < first->deadline_ns;
     task->context = connection->waiting;
     if (acted->outcome == TORC_DONE)
-        gets_note_batch(connection, task->action, acted);
+        note_results(connection, task, acted);
     else if (!repeats)
         refused(first, task, acted);
     for (struct command *i = first; i != task->context; i = i->next) {

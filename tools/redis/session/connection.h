@@ -133,15 +133,16 @@ struct connection {
     int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
     bool fills_backlog; /* connection_space returned a place in it */
     bool is_resp3;
-    bool sends_series;  /* its last script had a possible follower (series.h) */
-    bool avoids_rounds; /* its last GETs found missing keys or long values (gets.h) */
-    bool is_exclusive;  /* a command runs that must be alone */
-    bool is_ending;     /* takes no more requests; ends once all is answered */
-    bool has_finished;  /* the client sends no more; ends once all that came is answered */
-    bool is_lost;       /* the client takes no answers any more */
-    bool is_touched;    /* on door->touched */
-    bool is_working;    /* work() runs */
-    bool has_work;      /* work() has to run once more */
+    bool sends_series;     /* its last script had a possible follower (series.h) */
+    bool has_long_results; /* in the last batch of its pipeline */
+    bool avoids_rounds;    /* its last GETs found missing keys or long values (gets.h) */
+    bool is_exclusive;     /* a command runs that must be alone */
+    bool is_ending;        /* takes no more requests; ends once all is answered */
+    bool has_finished;     /* the client sends no more; ends once all that came is answered */
+    bool is_lost;          /* the client takes no answers any more */
+    bool is_touched;       /* on door->touched */
+    bool is_working;       /* work() runs */
+    bool has_work;         /* work() has to run once more */
 };
 
 /* Puts the connection on door->touched: server.c has something to do for it. */
