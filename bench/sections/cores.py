@@ -4,10 +4,10 @@ import json
 import math
 from typing import NamedTuple
 
-from sections.rig import Bench, Figures, Result, medians, number, output, series, table
+from sections.rig import Bench, Figures, Result, number, output, series, table
 
 LINK_MB_PER_S = 10_000      # of values of 1 KiB that 100 GbE carry beside their keys and headers
-NAMES = {"rest": "at rest", "expiry": "mass expiry", "log": "log appends"}
+NAMES = {"rest": "at rest", "expiry": "mass expiry", "log": "log appends", "division": "split"}
 
 
 class Case(NamedTuple):
@@ -27,8 +27,8 @@ WORKS = {NEAR: "rest join backup log restore",
          Case(20, 100, sync_us=100): "rest join compaction restore"}
 
 
-def simulate(bench: Bench, case: Case, seed: int) -> dict[str, Figures]:
-    said = output(bench.build / "tests/cluster/bench-virtual", "--keys", bench.size(200_000, 4000), "--seed", seed,
+def simulate(bench: Bench, case: Case) -> dict[str, Figures]:
+    said = output(bench.build / "tests/cluster/bench-virtual", "--keys", bench.size(200_000, 4000), "--seed", 1,
                   "--round-trip", case.round_trip_us, "--value", case.value_bytes, "--sync", case.sync_us,
                   *WORKS[case].split())
     return {figures.pop("work"): figures for figures in map(json.loads, said.splitlines())}
@@ -42,14 +42,12 @@ def latencies(figures: Figures, rest: Figures) -> list[object]:
 
 def cores(bench: Bench) -> Result:
     """a simulation with a core per node: rates of bulk work, and the latency of calls beside it"""
-    seen: dict[Case, dict[str, Figures]] = {}
-    for case in WORKS:
-        runs = [simulate(bench, case, seed) for seed in bench.size([1, 2, 3], [1])]
-        seen[case] = {work: medians([run[work] for run in runs]) for work in runs[0]}
+    seen = {case: simulate(bench, case) for case in WORKS}
     rows = [[str(case) if work == "rest" else "", NAMES.get(work, work), figures.get("MB/s", ""),
              *latencies(figures, works["rest"])] for case, works in seen.items() for work, figures in works.items()]
     heads = ["Simulated: round trip, values", "Work", "MB/s", "calls: p50 / p99 / p99.9 µs", "p99 relative to rest"]
     near, far = (math.ceil(LINK_MB_PER_S / seen[case]["join"]["MB/s"]) for case in (NEAR, FAR))
-    return Result(f"{table(heads, rows, texts=2)}\n\nCalculated from these rates, and not measured: 100 GbE carry "
+    return Result(f"{table(heads, rows, texts=2)}\n\nEach figure comes from one run.\n"
+                  "Calculated from these rates, and not measured: 100 GbE carry "
                   f"about {number(LINK_MB_PER_S)} MB/s of values of 1 KiB, so a joining node needs {near} workers to "
                   f"fill them, or {far} at a round trip of 1 ms.")

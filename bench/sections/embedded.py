@@ -7,7 +7,7 @@ import socket
 import time
 from pathlib import Path
 
-from sections.rig import RUNS, Bench, Figures, Result, Servers, free_ports, installed, medians, output, spread, table
+from sections.rig import Bench, Figures, Result, Servers, free_ports, installed, medians, output, spread, table
 
 CONFIG = """node: {node}
 data_dir: {folder}/{node}
@@ -71,7 +71,7 @@ def embedded(bench: Bench) -> Result:
 def appliance(bench: Bench) -> Result:
     """new flows beside conntrackd, and what replication costs a box that forwards packets; needs root"""
     flows, own, peer = bench.size(100_000, 1_000), [], []
-    for _ in range(bench.size(RUNS, 1)):
+    for _ in range(bench.size(3, 1)):
         own.append(bench.json(f"build/bench/polled/bench-appliance {flows} {bench.size(96, 2)}"))
         peer.append(bench.json(f"bench/conntrackd {installed('conntrackd')} {flows // 20}"))
     new = [[name, spread([run["flows_per_second"] for run in runs]), medians(runs)["p50_us"], medians(runs)["p90_us"]]

@@ -66,7 +66,7 @@ def percent_on_two_copies(bench: Bench, hosts: Hosts, rivals: int) -> str:
 def measure(bench: Bench, hosts: Hosts) -> str:
     rows: list[list[object]] = []
     for words, (_, fault) in FAULTS.items():
-        own, peer = bench.size((5, 3) if words in CRASHES else (3, 1), (1, 1))
+        own, peer = bench.size((5, 3) if words in CRASHES else (2, 1), (1, 1))
         torc = trials([Torc(bench, hosts) for _ in range(own)], fault)
         etcd = trials([Etcd(bench, hosts) for _ in range(peer)], fault)
         rows.append([words, f"{own} / {peer}", torc[0], etcd[0], torc[1], etcd[1]])

@@ -80,7 +80,8 @@ def trips(bench: Bench) -> Result:
 
 def log(bench: Bench) -> Result:
     """an ordered log beside libraft, and how far its readers are behind"""
-    behind = counted_trips(bench, "build/tests/cluster/test-log-follow", r"until another .* at ([\d,]+) entries/s")
+    test = "build/tests/cluster/test-log-follow log_follow:other_programs_apply_an_entry_when_its_writer_does"
+    behind = counted_trips(bench, test, r"until another .* at ([\d,]+) entries/s")
     seen = bench.json("bench/log --json --build build --entries " + bench.size("64000", "12800 --rounds 1"))
     cpu, counts = seen["cpu_us"], seen["instructions"]
     cases = {"sockets": "torc, sockets", "one thread": "torc in one thread, without a driver",

@@ -9,9 +9,9 @@ from typing import Any
 from sections.rig import Bench, Failed, Result, ahead, output, table
 from sections.stores import Store, Torc, Valkey
 
-SIZES = [(8, 8), (16, 64), (20, 100)]
+SIZES = [(16, 64), (20, 100)]
 SHIFTED: dict[str, Any] = {"prefix": "s", "key": 20, "value": 256}     # follows the last of SIZES
-KEYS_MAX = 10**8 - 1    # that 8 digits name
+KEYS_MAX = 10**8    # more than a node of this size holds
 
 
 def fill_up(torc: Torc, **sizes: object) -> int:

@@ -22,7 +22,7 @@ def in_turns(bench: Bench, stores: list[Resp], elements: int) -> dict[str, list[
     for _ in range(bench.size(RUNS, 1)):
         for name, load in COMMANDS.items():
             for store, runs in zip(stores, seen[name]):
-                runs.append(store.measure(keys=elements, calls=bench.size(48_000, 1600),
+                runs.append(store.measure(keys=elements, calls=bench.size(32_000, 1600),
                                           **PIPELINED, **ELEMENT, **load))
     for store in stores:
         if {store.call("HLEN hash"), store.call("LLEN list")} != {str(elements)}:

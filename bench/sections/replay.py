@@ -43,11 +43,11 @@ def replay(bench: Bench) -> Result:
         return bench.json(f"build/bench/bench-replay {bench.size('', TRIAL)} {' '.join(words)}")
 
     servers: dict[str, Runs] = {name: [] for name in CLIENTS}
-    client: dict[str, Runs] = {name: [] for name in CLIENTS}
+    # The servers' keys cost a client nothing.
+    client = {name: [run(option, "--client --keys 20000", *LOADS)] for name, option in CLIENTS.items()}
     for _ in range(bench.size(3, 1)):
         for name, option in CLIENTS.items():
             servers[name].append(run(option, *LOADS))
-            client[name].append(run(option, "--client --keys 20000", *LOADS))     # the servers' keys cost it nothing
     costs = table(["Clients", "Call", "all servers, ns", "of which signatures", "floor, ns",
                    "servers relative to the floor", "client, ns"],
                   [[name if load == "put" else "", call, *cost_cells(servers[name], client[name], load)]

@@ -8,10 +8,10 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from sections.calls import YCSB
+from sections.calls import YCSB, in_turns
 from sections.rig import Bench, Failed, Figures, Result, ahead, finish, installed, medians, running, series
 from sections.rig import table
-from sections.stores import PIPELINED, Store, Torc, Valkey, checked
+from sections.stores import Store, Torc, Valkey, checked
 
 OPEN: dict[str, Any] = {"window": 4096, "connections": 50}
 PERCENTILES = ("p50", "p99", "p99.9")
@@ -132,7 +132,7 @@ ON_DISK: dict[str, list[Work]] = {"on disk, at rest": [rest, rest], "compaction"
 
 def capacity(store: Store, keys: int) -> float:
     store.fill(keys)
-    return store.drive(keys=keys, warmup=0.3, seconds=1, **PIPELINED, **YCSB["YCSB A"])["rate"]
+    return medians(in_turns([store], 3, keys=keys, **YCSB["YCSB A"])[store.name])["rate"]
 
 
 def during(store: Store, work: Work, keys: int, rate: float) -> Figures:
@@ -171,7 +171,7 @@ def tail(bench: Bench) -> Result:
 
 def steps(bench: Bench) -> Result:
     """instructions of a worker's longest step during background work"""
-    seen = bench.json(f"bench/steps --json build --keys {bench.size(40_000, 4000)}")
+    seen = bench.json(f"bench/steps --json build --keys {bench.size(10_000, 4000)}")
     return Result(f"A call may wait for one step of each worker. With {seen['keys']:,} keys in a partition, the "
                   "longest takes these thousands of instructions: " +
                   ", ".join(f"{name} {count / 1e3:,.0f}" for name, count in seen["steps"].items()) + ".")
