@@ -149,9 +149,9 @@ def during(store: Store, work: Work, keys: int, rate: float) -> Figures:
 
 def tail(bench: Bench) -> Result:
     """latency at half the capacity, at rest and during background work, beside Valkey"""
-    keys, rows, seen, rates = bench.size(500_000, 50_000), [], {}, []
+    keys, rows, seen, rates = bench.size(250_000, 50_000), [], {}, []
     for disk, works in (False, IN_MEMORY), (True, ON_DISK):
-        with Torc(bench, bench.size(320, 64), disk=disk, spare_partitions=32) as torc, \
+        with Torc(bench, bench.size(192, 64), disk=disk, spare_partitions=32) as torc, \
                 Valkey(bench, disk=disk) as valkey:
             rates.append(min(capacity(torc, keys), capacity(valkey, keys)) / bench.size(2, 10))
             for name, work in works.items():
