@@ -99,8 +99,14 @@ class Nodes(Torc):
 
     def verify(self) -> None:
         output(*self.values("verify"))
-        self.catch_up()
-        self.torc("compare")
+        for attempts_left in reversed(range(5)):    # a replica that begins to lag cannot be compared
+            self.catch_up()
+            try:
+                self.torc("compare")
+                return
+            except Failed as failure:
+                if attempts_left == 0 or "ended with 3:" not in str(failure):
+                    raise
 
     def wait_full(self, chains: int) -> None:
         self.wait(f"{chains} full chains", lambda: json.loads(
