@@ -11,6 +11,9 @@
  * A packet thus consists mostly of short runs: 56 bytes of headers, or 52 of an entry's. For these,
  * a row of crc32 instructions takes less than half the time of a call to ISA-L. From 208 bytes on,
  * ISA-L's folding is faster. Both give the same number.
+ *
+ * The packages must run on every x86-64 processor, and some virtual ones lack that instruction. A
+ * build that cannot assume it therefore asks at run time, and otherwise leaves all runs to ISA-L.
  */
 #ifndef WIRE_CRC_H
 #define WIRE_CRC_H
@@ -23,18 +26,41 @@
 
 #include "engine/wire/wire.h"
 
-/* The processor's instructions, by the bytes that they take. */
+/* The processor's instructions, by the bytes that they take. Use them only if WIRE_CRC_NATIVE. */
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
-#define WIRE_CRC_1 _mm_crc32_u8
-#define WIRE_CRC_4 _mm_crc32_u32
-#define WIRE_CRC_8 _mm_crc32_u64
+#define WIRE_CRC_NATIVE true
+#define WIRE_CRC_1      _mm_crc32_u8
+#define WIRE_CRC_4      _mm_crc32_u32
+#define WIRE_CRC_8      _mm_crc32_u64
+#elif defined(__x86_64__)
+/* Without SSE4.2, compilers refuse to inline the intrinsics. The assembly is volatile so that it
+ * cannot be moved in front of the check. */
+#define WIRE_CRC_ASM(text, crc, bytes)                                                             \
+    __extension__({                                                                                \
+        uint64_t sum = (crc);                                                                      \
+        __asm__ volatile(text : "+r"(sum) : "rm"(bytes));                                          \
+        sum;                                                                                       \
+    })
+#define WIRE_CRC_NATIVE        TORC_LIKELY(__builtin_cpu_supports("sse4.2"))
+#define WIRE_CRC_1(crc, bytes) (uint32_t) WIRE_CRC_ASM("crc32b %1, %k0", crc, bytes)
+#define WIRE_CRC_4(crc, bytes) (uint32_t) WIRE_CRC_ASM("crc32l %1, %k0", crc, bytes)
+#define WIRE_CRC_8(crc, bytes) WIRE_CRC_ASM("crc32q %1, %0", crc, bytes)
 #elif defined(__ARM_FEATURE_CRC32)
 #include <arm_acle.h>
-#define WIRE_CRC_1 __crc32cb
-#define WIRE_CRC_4 __crc32cw
-#define WIRE_CRC_8 __crc32cd
+#define WIRE_CRC_NATIVE true
+#define WIRE_CRC_1      __crc32cb
+#define WIRE_CRC_4      __crc32cw
+#define WIRE_CRC_8      __crc32cd
+#else
+#define WIRE_CRC_NATIVE        false
+#define WIRE_CRC_1(crc, bytes) wire_crc_number(crc, bytes, 1)
+#define WIRE_CRC_4(crc, bytes) wire_crc_number(crc, bytes, 4)
+#define WIRE_CRC_8(crc, bytes) wire_crc_number(crc, bytes, 8)
 #endif
+
+/* A word at any address. Unlike a copy by memcpy, it can be the assembly's operand in memory. */
+typedef uint64_t wire_crc_unaligned __attribute__((aligned(1), may_alias));
 
 /* ISA-L takes its bytes without const; it only reads them. */
 static inline uint32_t wire_crc_long(uint32_t seed, const uint8_t *bytes, size_t count)
@@ -42,42 +68,31 @@ static inline uint32_t wire_crc_long(uint32_t seed, const uint8_t *bytes, size_t
     return crc32_iscsi((unsigned char *)(uintptr_t)bytes, (int)count, seed);
 }
 
-#ifdef WIRE_CRC_8
+/* Continues over the lowest `count` bytes of a number, by ISA-L. It is not inlined, since a caller
+ * that takes a variable's address pays for the stack protector on all of its paths. */
+static __attribute__((noinline, const, unused)) uint32_t wire_crc_number(
+    uint64_t crc, uint64_t number, size_t count)
+{
+    return wire_crc_long((uint32_t)crc, (const uint8_t *)&number, count);
+}
+
 /* Continue over four or eight bytes. The second holds the CRC in 64 bits, as its instruction does.
  */
 static inline uint32_t wire_crc_four(uint32_t crc, uint32_t four)
 {
-    return WIRE_CRC_4(crc, four);
+    return WIRE_CRC_NATIVE ? WIRE_CRC_4(crc, four) : wire_crc_number(crc, four, sizeof four);
 }
 static inline uint64_t wire_crc_word(uint64_t crc, uint64_t word)
 {
-    return WIRE_CRC_8(crc, word);
-}
-#else
-static inline uint32_t wire_crc_four(uint32_t crc, uint32_t four)
-{
-    return wire_crc_long(crc, (const uint8_t *)&four, sizeof four);
-}
-static inline uint64_t wire_crc_word(uint64_t crc, uint64_t word)
-{
-    return wire_crc_long((uint32_t)crc, (const uint8_t *)&word, sizeof word);
-}
-#endif
-
-static inline uint64_t wire_crc_eight(uint64_t crc, const uint8_t *bytes)
-{
-    uint64_t eight;
-    memcpy(&eight, bytes, sizeof eight);
-    return wire_crc_word(crc, eight);
+    return WIRE_CRC_NATIVE ? WIRE_CRC_8(crc, word) : wire_crc_number(crc, word, sizeof word);
 }
 
 #define WIRE_CRC_SHORT 208u /* bytes from which ISA-L is faster */
 
-#ifdef WIRE_CRC_8
 /* The word that lies so many words before `end`, and then those after it. */
 #define WIRE_CRC_FROM(words)                                                                       \
     case words:                                                                                    \
-        crc = wire_crc_eight(crc, end - sizeof(uint64_t) * (words));                               \
+        crc = WIRE_CRC_8(crc, ((const wire_crc_unaligned *)end)[-(words)]);                        \
         __attribute__((fallthrough));
 #define WIRE_CRC_FROM_5(words)                                                                     \
     WIRE_CRC_FROM(words)                                                                           \
@@ -92,6 +107,10 @@ static inline uint64_t wire_crc_eight(uint64_t crc, const uint8_t *bytes)
 static inline __attribute__((always_inline)) uint64_t wire_crc_short(
     uint64_t crc, const uint8_t *bytes, size_t count, size_t skipped)
 {
+    if (!WIRE_CRC_NATIVE) {
+        const size_t first = skipped * sizeof(uint64_t);
+        return wire_crc_long((uint32_t)crc, bytes + first, count - first);
+    }
     size_t words = count / sizeof(uint64_t);
     if (!__builtin_constant_p(words))
         __asm__("" : "+r"(words)); /* else gcc derives `end` from `count` again */
@@ -119,14 +138,6 @@ static inline __attribute__((always_inline)) uint64_t wire_crc_short(
         rest = WIRE_CRC_1(rest, *end++);
     return rest;
 }
-#else
-static inline uint64_t wire_crc_short(
-    uint64_t crc, const uint8_t *bytes, size_t count, size_t skipped)
-{
-    const size_t first = skipped * sizeof(uint64_t);
-    return wire_crc_long((uint32_t)crc, bytes + first, count - first);
-}
-#endif
 
 /* Continues from `seed`; count is at most INT_MAX. */
 static inline __attribute__((always_inline)) uint32_t wire_crc_run(

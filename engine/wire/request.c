@@ -17,11 +17,11 @@ void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *hea
         head->sequence, head->hash, head->stamp};
     static_assert(8 + sizeof word == offsetof(struct wire_entry, request), "all of the header");
     uint64_t crc = wire_crc_four(WIRE_CRC_START, kind);
-    for (unsigned i = 0; i < 5; i++) {
+    for (unsigned i = 0; i < 5; i++)
         crc = wire_crc_word(crc, word[i]);
+    crc = wire_crc_word(crc, *(const wire_crc_unaligned *)request); /* its CRC and length */
+    for (unsigned i = 0; i < 5; i++)
         memcpy((uint8_t *)entry + (i + 1) * sizeof word[i], &word[i], sizeof word[i]);
-    }
-    crc = wire_crc_eight(crc, (const uint8_t *)request); /* its CRC and length */
     const uint64_t first = (uint64_t)kind << 32 | crc;
     memcpy(entry, &first, sizeof first);
 }

@@ -87,6 +87,15 @@ test('unit-net-socket', test_unit, args: 'net_socket', suite: 'unit', is_paralle
 # The store as it is built where there is no SSE2.
 test('unit-kv-portable', executable('test-kv-portable', files('engine/store/kv/kv_model_test.c'), kv_sources,
   c_args: '-U__SSE2__', dependencies: [engine_by_file_dep, group_dep]), args: 'kv_model', suite: 'unit')
+# The CRC as the packages compute it, on processors with and without its instruction.
+if host_machine.cpu_family() == 'x86_64'
+  foreach name, args : {'asked': [], 'absent': ['-D__builtin_cpu_supports(feature)=0']}
+    test('unit-wire-crc-' + name, executable('test-wire-crc-' + name,
+      files('engine/wire/wire_crc_test.c', '../../engine/wire/build.c', '../../engine/wire/crc.c', '../../engine/wire/request.c'),
+      c_args: ['-mno-sse4.2'] + args, link_with: wire_samples, dependencies: [engine_by_file_dep, group_dep]),
+      args: 'wire_crc', suite: 'unit')
+  endforeach
+endif
 test_backup_counts = executable('test-backup-counts', files('tools/backup_counts_test.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [backup_dep, group_dep])
 test('unit-backup-counts', test_backup_counts, args: 'backup_counts', suite: 'unit')

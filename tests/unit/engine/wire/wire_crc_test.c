@@ -87,6 +87,10 @@ static void request_and_entry_crc_cover_what_the_rule_says(void **state)
     assert_int_equal(entry->crc, sample_crc(0xffffffff, packet + 64 + 4, 52));
     assert_int_equal(
         entry->request.crc, sample_crc(0xffffffff, packet + 64 + 52, entry->request.length - 4));
+
+    struct wire_entry made = *entry;
+    wire_entry_make(&made, &(struct wire_entry_head){.epoch = 3, .sequence = 5}, &entry->request);
+    assert_int_equal(made.crc, sample_crc(0xffffffff, (const uint8_t *)&made + 4, 52));
 }
 
 TEST_GROUP(wire_crc)
