@@ -3,6 +3,7 @@
 # Benchmarks, in C but for the wrapper around Google Benchmark. Suite bench runs each for a moment,
 # to see that it works; the figures of docs/reference/performance.md come from bench/page.
 bench_memory = files('memory.c')
+counted = {}  # the programs of bench/guards, by its groups
 
 # Sanitizers' times say nothing, and their two compilers seldom link together.
 bench_micro_wanted = get_option('b_sanitize') == 'none'
@@ -41,11 +42,7 @@ executable('bench-large-transactions', files('large_transactions.c'), c_args: '-
   dependencies: libtorc_dep)
 bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: engine_dep)
-if get_option('b_sanitize') == 'none'
-  # Three divisions, each with at most 290 instructions per key.
-  test('bench-divide', files('within'), args: ['87000000', 'kv_divide', bench_divide, '100000'],
-    suite: ['bench', 'guard'], timeout: 120)
-endif
+counted += {'divide': bench_divide}
 
 # Guards of what a put costs beside instructions. The counts are the same on every machine, and these
 # limits are a twentieth above them. Sanitizers would add system calls, and cannot be traced.
@@ -68,9 +65,7 @@ executable('bench-box', 'box.c', c_args: '-D_GNU_SOURCE', link_with: libtorc, de
 bench_puts = executable('bench-puts', 'puts.c', dependencies: libtorc_dep)
 bench_puts_shared = executable('bench-puts-shared', 'puts.c', include_directories: include, link_with: libtorc)
 bench_loop = executable('bench-loop', 'loop.c', '../tests/lab/memory_net.c', link_with: libtorc, dependencies: libtorc_node_dep)
-if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
-  test('bench-loop', files('loop'), args: bench_loop, suite: ['bench', 'guard'], timeout: 300)
-endif
+counted += {'loop': bench_loop}
 if engine_lto
   test('bench-libraries', files('libraries'), args: ['--max', '1.05', meson.project_build_root()],
     depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)
@@ -127,25 +122,15 @@ if get_option('dpdk')
     args: ['large', '--json', '--value', '16384', '--keys', '100', '--seconds', '0.1', '--rounds', '1'],
     suite: 'bench', is_parallel: false, timeout: 60)
 
-  # The guard of the hot path: counts, which are alike everywhere with this compiler and these flags.
-  # docs/reference/performance.md has the counts that these are a tenth above.
+  counted += {'chain': bench_chain}
+  # Other kinds of calls, relative to the plain put.
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     instructions = find_program('instructions')
-    foreach guard : [['1', '3970', '60'], ['8', '3400', '30']]
-      test('bench-instructions-' + guard[0], instructions,
-        args: ['--max', guard[1], bench_chain, '--batch', guard[0], '--keys', '4000', '--loops',
-               guard[2]],
-        suite: ['bench', 'guard'], timeout: 120)
-    endforeach
     test('bench-instructions-kinds', instructions,
       args: ['--kinds', '--check', bench_chain, '--keys', '4000', '--loops', '60'],
       suite: ['bench', 'guard'], timeout: 240)
     test('bench-instructions-service', instructions,
       args: ['--same-with', '--service', bench_chain, '--keys', '4000', '--loops', '20'],
-      suite: ['bench', 'guard'], timeout: 120)
-    test('bench-instructions-unloaded', instructions,
-      args: ['--max', '17300', bench_chain, '--window', '1', '--partitions', '1', '--keys', '4000',
-             '--loops', '1000'],
       suite: ['bench', 'guard'], timeout: 120)
     test('bench-flat', files('targets'),
       args: ['--build', meson.project_build_root(), '--quick', '--check', 'flat'],
@@ -160,6 +145,9 @@ if get_option('dpdk') and host_machine.cpu_family() == 'x86_64' and cc.has_heade
       'replay/recording.c', 'lockstep.c'), bench_memory,
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     link_with: host_seal, dependencies: [engine_dep, host_config_dep, crypt_dep, net_dpdk_dep, libdpdk, net_ring])
+  if ipsec_mb.found()
+    counted += {'replay': bench_replay}
+  endif
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     foreach check : ['sharing', 'balance'] + (ipsec_mb.found() ? ['instructions'] : [])
       test('bench-scaling-' + check, files('scaling'), args: [check, bench_replay], suite: ['bench', 'guard'], timeout: 300)
@@ -180,13 +168,17 @@ executable('torc-dpdk', torc_main, c_args: torc_args, build_rpath: libtorc_rpath
 # bench/log
 bench_log = executable('bench-log', files('log.c', 'lockstep.c'), c_args: '-D_GNU_SOURCE',
   dependencies: libtorc_dep)
-if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
-  # Workers' instructions per entry: with the writer's book alone, and with two readers that fetch each batch at once.
-  foreach books, most : {'1': 950, '3': 1550}
-    test('bench-log-' + books, files('within'),
-      args: [(most * 12800).to_string(), 'measured_step', bench_log, '12864', '64', '1', books], suite: ['bench', 'guard'], timeout: 120)
+counted += {'log': bench_log}
+
+# Counts of instructions are recorded for the release build, and for the flags of the packages.
+has_counts = host_machine.cpu_family() == 'x86_64' and march in ['x86-64-v3', '']
+if has_counts and engine_lto and get_option('optimization') == '3'
+  foreach group, program : counted
+    test('bench-guards-' + group, files('guards'), args: ['--only', group, meson.project_build_root()],
+      depends: program, env: {'MALLOC_PERTURB_': '0'}, suite: ['bench', 'guard', 'counted'], timeout: 300)
   endforeach
 endif
+
 libraft = [dependency('raft', required: false, include_type: 'system'), dependency('libuv', required: false)]
 if libraft[0].found() and libraft[1].found()
   has_version = cc.has_member('struct raft_uv_transport', 'version', prefix: '#include <raft/uv.h>', args: '-D_GNU_SOURCE')

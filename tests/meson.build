@@ -8,6 +8,7 @@
 #   main     a lab that tools/test runs, too
 #   upgrade  needs an earlier release, which is built from git's history
 #   guard    counts instructions, packets or system calls
+#   counted  a guard whose count is recorded, and which also runs with the flags of the packages
 #   house    checks the sources
 #   slow     runs for every change, but in a job of its own, so that tools/test stays quick
 #   long     takes too long for every change

@@ -171,7 +171,7 @@ static void read_configuration(uint32_t node, struct host_config *config)
     const uint32_t worker_mib = WORKER_MIB + (uint32_t)((uint64_t)options.keys * KEY_BYTES >> 20);
     (void)fprintf(file,
         "node: %u\nmemory: {total: %uMiB}\ncluster:\n  name: replay\n  partitions: auto\n"
-        "  members:\n",
+        "  min_members: 2\n  max_lag: auto\n  members:\n",
         node + 1, NODE_MIB + options.workers * worker_mib);
     for (uint32_t id = 1; id <= options.nodes; id++)
         (void)fprintf(file, "  - {id: %u, name: n%u, address: '10.0.0.%u:%u', workers: %u}\n", id,

@@ -9,7 +9,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from jobs import RELEASE, Build
+from jobs import PACKAGE, RELEASE, Build
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -43,6 +43,8 @@ def make(build: Build, targets: list[str], tree: Path = ROOT) -> None:
 @functools.cache
 def configure(build: Build, tree: Path = ROOT) -> None:
     options = ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", *shlex.split(build.options)]
+    if build.more_options:
+        options += shlex.split(subprocess.check_output(build.more_options.split(), cwd=tree, text=True))
     if (tree / build.folder / "build.ninja").exists():
         try:
             # Packages may have been installed since.
@@ -51,7 +53,7 @@ def configure(build: Build, tree: Path = ROOT) -> None:
             pass
     shutil.rmtree(tree / build.folder, ignore_errors=True)
     # Builds that nobody ships link with lld, which is faster.
-    linker = "lld" if build != RELEASE and shutil.which("ld.lld") else "bfd"
+    linker = "lld" if build not in (RELEASE, PACKAGE) and shutil.which("ld.lld") else "bfd"
     compiler = ("ccache " if shutil.which("ccache") else "") + build.compiler
     return quietly(["meson", "setup", build.folder, *options], tree, CC=compiler, CC_LD=linker)
 

@@ -8,6 +8,7 @@ class Build:
     folder: str
     compiler: str
     options: str
+    more_options: str = ""  # a command that prints them
 
 
 @dataclass(frozen=True)
@@ -50,6 +51,7 @@ class Job:
 QUICK = "-Doptimization=1 -Dlto=false -Dbench=false -Dc_args=-g1"
 MAIN = Build("build-test", "gcc", QUICK)
 RELEASE = Build("build", "gcc", "-Dbench=true -Dc_args=-g1 -Dc_link_args=-g1")
+PACKAGE = Build("build-package", "gcc", "-Dbench=true", "debian/rules -s print-meson-options")
 # clang-tidy takes its flags from this build, so benchmarks are configured, though not compiled.
 SANITIZED = Build("build-asan", "clang", "-Doptimization=1 -Dbench=true -Dfuzz=true -Db_sanitize=address,undefined "
                   "-Db_lundef=false '-Dc_args=-g1 -fno-sanitize-recover=all'")
@@ -81,6 +83,7 @@ JOBS = {
     "release": Job("the build that is shipped: instruction counts, threads, cards, the ABI, old programs", "test", [
         Targets(RELEASE),
         Tests(RELEASE, "guard upgrade", "lab long"),
+        Tests(PACKAGE, "counted"),
         Tests(RELEASE, "plain nic stress bench", "guard upgrade long")]),
     "shipped": Job("unit and cluster tests and the labs, in the build that is shipped", "test", [
         Tests(RELEASE, "unit cluster flux bugs", NOT_SIMULATED + " house"),
