@@ -268,11 +268,19 @@ void wire_entry_sign(struct wire_entry *entry);
  */
 enum wire_drop wire_entry_check(const struct wire_entry *entry, size_t bytes);
 
-/* 32 bytes, by way of one register where the processor has such. */
+/* Copies 32 bytes through vector registers. Without AVX it takes two, since gcc would also store a
+ * vector that is wider than its registers on the stack. */
 static inline void wire_copy_32(uint8_t *to, const uint8_t *from)
 {
+#ifdef __AVX__
     typedef uint64_t all __attribute__((vector_size(32), aligned(1), may_alias));
     *(all *)to = *(const all *)from;
+#else
+    typedef uint64_t half __attribute__((vector_size(16), aligned(1), may_alias));
+    const half first = *(const half *)from, second = *(const half *)(from + 16);
+    *(half *)to = first;
+    *(half *)(to + 16) = second;
+#endif
 }
 
 static inline void wire_copy_64(uint8_t *to, const uint8_t *from)
