@@ -99,22 +99,29 @@ class Nodes(Torc):
 
     def verify(self) -> None:
         output(*self.values("verify"))
-        for attempts_left in reversed(range(5)):    # a replica that begins to lag cannot be compared
+        deadline = time.monotonic() + PATIENCE_S
+        while True:     # a chain cannot be compared while a replica lags, or moves back to its place
             self.catch_up()
             try:
                 self.torc("compare")
                 return
             except Failed as failure:
-                if attempts_left == 0 or "ended with 3:" not in str(failure):
+                if time.monotonic() > deadline or "ended with 3:" not in str(failure):
                     raise
+            time.sleep(self.poll_s)
 
     def wait_full(self, chains: int) -> None:
         self.wait(f"{chains} full chains", lambda: json.loads(
             output(self.bench.build / "tools/torc", "status", "--json", "--seed", self.addresses[0])
         ).get("chains.full") == chains)
 
+    def states(self) -> list[str]:
+        return [member["state"] for member in self.status().get("members", [])]
+
     def lose_last(self) -> None:
+        """The node lags long before it is down. The rest of its lease must not count for the next path."""
         self.kill_last()
+        self.wait("the end of a lease", lambda: "down" in self.states())
         self.wait_full(0)
 
 
@@ -124,7 +131,7 @@ def torc_join(torc: Nodes, meter: Meter, name: str) -> None:
     torc.lose_last()
     shutil.rmtree(torc.folder / "d3")
     torc.start_node(3)
-    torc.wait("node 3", lambda: [member["state"] for member in torc.ask("status").get("members", [])] == ["up"] * 3)
+    torc.wait("node 3", lambda: torc.states() == ["up"] * 3)
     torc.wait_full(0)
     with meter.path(name):
         torc.torc("transfers", "resume")
