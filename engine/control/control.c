@@ -22,6 +22,19 @@ static struct ring_spec control_largest(const struct control_config *config)
     return spec;
 }
 
+/* The most text that the counters of one worker take in the statistics (report/stats.c). */
+static uint32_t worker_stats_bytes(void)
+{
+    const size_t around_name = strlen("worker.63. 18446744073709551615\n");
+    size_t bytes = 0;
+#define ADD_COUNTER(field, what) bytes += around_name + strlen(#field);
+    COUNTERS(ADD_COUNTER)
+#undef ADD_COUNTER
+    for (int i = 1; i < WIRE_DROP_COUNT; i++)
+        bytes += around_name + strlen("drop_") + strlen(wire_drop_name((enum wire_drop)i));
+    return (uint32_t)bytes;
+}
+
 struct control *control_create(
     struct arena *arena, const struct control_config *config, struct shared *shared)
 {
@@ -45,7 +58,7 @@ struct control *control_create(
         control->image[i].bytes = arena_take(arena, control->image_capacity);
     control->stats_capacity = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
                               CONTROL_STATS_CLASS * RING_CLASSES_MAX +
-                              CONTROL_STATS_WORKER * plan->member[control->self].workers;
+                              worker_stats_bytes() * plan->member[control->self].workers;
     control->stats = arena_take(arena, control->stats_capacity);
     control->top = ARENA_ARRAY(arena, struct wire_top,
         1 + (WIRE_TOP_KINDS - 1) * WIRE_TOP_ROWS * plan->member[control->self].workers);
