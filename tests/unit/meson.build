@@ -91,8 +91,9 @@ test('unit-kv-portable', executable('test-kv-portable', files('engine/store/kv/k
 if host_machine.cpu_family() == 'x86_64'
   foreach name, args : {'asked': [], 'absent': ['-D__builtin_cpu_supports(feature)=0']}
     test('unit-wire-crc-' + name, executable('test-wire-crc-' + name,
-      files('engine/wire/wire_crc_test.c', '../../engine/wire/build.c', '../../engine/wire/crc.c', '../../engine/wire/request.c'),
-      c_args: ['-mno-sse4.2'] + args, link_with: wire_samples, dependencies: [engine_by_file_dep, group_dep]),
+      files('engine/wire/wire_crc_test.c', 'engine/wire/wire_samples.c', '../../engine/wire/build.c',
+        '../../engine/wire/crc.c', '../../engine/wire/request.c'),
+      c_args: ['-mno-sse4.2'] + args, dependencies: [engine_by_file_dep, group_dep]),
       args: 'wire_crc', suite: 'unit')
   endforeach
 endif
