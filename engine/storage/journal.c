@@ -228,15 +228,6 @@ static uint64_t group_idle(struct journal *journal, uint64_t now_ns)
     return confirm_ns < probe_ns ? confirm_ns : probe_ns;
 }
 
-/* True if the clients of the last batch have had ample time to write again, and none has. */
-static bool group_has_dispersed(const struct journal *journal, uint64_t now_ns)
-{
-    if (journal->confirm_ns == 0)
-        return false;
-    const uint64_t idle_since_ns = journal->confirm_ns - JOURNAL_CONFIRM_NS;
-    return now_ns > idle_since_ns + journal->sync_ns + JOURNAL_GROUP_COMMIT_NS;
-}
-
 static uint64_t group_close(struct journal *journal, uint64_t now_ns)
 {
     const struct disk_writer *writer = journal->writer;
@@ -248,12 +239,12 @@ static uint64_t group_close(struct journal *journal, uint64_t now_ns)
     if (journal->asked_ns != 0) { /* a batch has just completed */
         journal->sync_ns += (now_ns - journal->asked_ns) / 8 - journal->sync_ns / 8;
         journal->asked_ns = 0;
+        if (journal->entries_before > 1)
+            journal->return_ns = now_ns + journal->sync_ns + JOURNAL_GROUP_COMMIT_NS;
     }
     if (!disk_writer_is_open(writer))
         return group_idle(journal, now_ns);
-    if (group_has_dispersed(journal, now_ns))
-        journal->entries_before = 0; /* a lone write would wait for them in vain */
-    journal->confirm_ns = 0;
+    journal->confirm_ns = journal->return_ns = 0;
     if (journal->open_ns == 0)
         journal->open_ns = now_ns;
     uint64_t wait_ns = journal->sync_ns;

@@ -305,6 +305,7 @@ struct journal {
     uint64_t open_ns;                 /* when the open batch could first be closed; 0: not yet */
     uint64_t asked_ns, sync_ns;       /* when the last batch was submitted; smoothed sync time */
     uint64_t confirm_ns;              /* when to confirm it with an empty batch; 0: no need */
+    uint64_t return_ns;               /* by when its clients should write again; 0: not awaited */
     struct journal_latency latency;
     uint64_t life;
     uint32_t elsewhere; /* number of vnodes with `elsewhere` */

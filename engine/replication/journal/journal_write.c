@@ -267,6 +267,36 @@ static void written_measure(const struct vnode_set *set)
             journal->data += vnode_usage(set, i).bytes;
 }
 
+/* True if an entry that this disk has synced is not committed yet. */
+static bool written_awaits_others(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (vnode_disk_is_counted(set, i) &&
+            set->chains.chain[i].applied < set->chains.cold[i].own_durable)
+            return true;
+    return false;
+}
+
+/*
+ * A batch waits for the clients of the last one. If they have had their answers for a while and
+ * none has written again, they are gone, and a lone write must not wait for them. But while another
+ * member's disk holds up those answers, they are still to come.
+ */
+static void written_await_clients(const struct vnode_set *set, uint64_t *wake_ns)
+{
+    struct journal *journal = set->disk->journal;
+    if (set->chains.now_ns >= journal->return_ns) {
+        if (!written_awaits_others(set)) {
+            journal->entries_before = 0;
+            journal->return_ns = 0;
+            return;
+        }
+        journal->return_ns = set->chains.now_ns + JOURNAL_GROUP_COMMIT_NS;
+    }
+    if (journal->return_ns < *wake_ns)
+        *wake_ns = journal->return_ns;
+}
+
 void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
 {
     struct vnode_disk *disk = set->disk;
@@ -303,6 +333,8 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
     const uint64_t again_ns = journal_group_commit(disk->journal, set->chains.now_ns);
     if (again_ns < *wake_ns)
         *wake_ns = again_ns;
+    if (disk->journal->return_ns != 0)
+        written_await_clients(set, wake_ns);
     if (TORC_UNLIKELY(disk->is_saving || disk->unbased > 0) && vnode_save_has_room(set)) {
         const uint64_t save_ns =
             pace_awaits_turn(set) ? set->background.piece_ns : set->chains.now_ns + WRITTEN_SAVE_NS;
