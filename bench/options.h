@@ -31,7 +31,7 @@ struct options {
     uint32_t rounds;
     uint32_t verify;
     uint32_t protect; /* enum seal_mode of all packets */
-    uint64_t loops; /* 0: by time */
+    uint64_t loops;   /* 0: by time */
     double seconds;
     bool json;
     bool service;
