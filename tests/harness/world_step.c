@@ -297,11 +297,12 @@ static inline uint64_t end_call(
     burst->now_ns = shown_ns;
     if (TORC_UNLIKELY(world->logs))
         world_live_complete(world, end);
-    const uint64_t mail = node_control_mail(end->node, end->worker);
+    const bool has_max_lag = world->config.max_lag_ns != 0;
+    const uint64_t mail = has_max_lag ? node_control_mail(end->node, end->worker) : 0;
     node_worker_step(end->node, end->worker, burst);
     /* The host wakes control for every report. Without max_lag, the world lets them wait. */
     if (end->to_control->put != end->to_control->taken ||
-        (world->config.max_lag_ns != 0 && mail != node_control_mail(end->node, end->worker)))
+        (has_max_lag && mail != node_control_mail(end->node, end->worker)))
         world->mail |= (uint64_t)1 << (end->id - 1);
     uint64_t wake_ns = clock_reaches(home, now_ns, shown_ns, burst->wake_ns);
     if (TORC_LIKELY(!world->logs))
@@ -331,9 +332,10 @@ static inline __attribute__((always_inline)) void end_step_as(
         rx[i].from = world_source(world, end, rx[i].from);
     struct torc_burst burst = {
         .rx = rx, .tx = world->tx, .rx_count = count, .tx_count = WORLD_TX, .wake_ns = UINT64_MAX};
-    burst.now_ns = end->home != NULL ? clock_at(end->home, world->now_ns) : world->now_ns;
-    if (seals)
+    if (seals) {
+        burst.now_ns = end->home != NULL ? clock_at(end->home, world->now_ns) : world->now_ns;
         world_seals_receive(world->seals, end, &burst);
+    }
     for (unsigned i = 0; is_observed && i < burst.rx_count; i++)
         end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes,
             burst.rx[i].ecn);
