@@ -22,7 +22,6 @@
 #define CONTROL_RINGS           3u /* the current one, and those that workers may still read */
 #define CONTROL_TROUBLE_BYTES   1024u
 #define CONTROL_STATS_FRESH_NS  100000000u /* stats younger than this are not made anew */
-#define CONTROL_STATS_WORKER    5120u      /* bytes of stats text a worker */
 #define CONTROL_STATS_COMMON    16384u
 #define CONTROL_STATS_CLASS     200u /* of each class of partitions */
 #define CONTROL_STATS_STEP      8u   /* buckets of a histogram that its text puts together */
