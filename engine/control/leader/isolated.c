@@ -6,6 +6,8 @@
  * ended, ISOLATE takes it out of its chains. It returns after it has been chosen to serve for
  * data_away, and for twice as long after each relapse, whatever the cause was.
  */
+#include <xxhash.h>
+
 #include "engine/control/leader/leader.h"
 
 #define CHOSEN_LOOKS     (ISOLATION_LOOKS / 2) /* the detectors have waited for the other half */
@@ -73,11 +75,32 @@ static bool has_to_go(const struct membership *m, uint16_t slot)
                (chosen->can_leave && m->state.level >= LEVEL_0_4));
 }
 
+/* If most members seem to be at fault, it is probably the network. Isolating them would leave
+ * single copies, so the network gets time to recover. */
+static bool awaits_network(const struct membership *m)
+{
+    return m->isolation.choice.is_widespread && m->isolation.going > 0 &&
+           m->isolation.widespread_looks <= WIDESPREAD_LOOKS;
+}
+
+/* A hash of all that bars joins, or drops joiners. */
+static uint64_t hash_of_bars(const struct membership *m)
+{
+    uint64_t hash = awaits_network(m);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct view_member *seen = &m->isolation.view.member[i];
+        const bool is_chosen = choice_isolates(&m->isolation.choice.member[i]);
+        hash = (hash + 2ull * is_chosen + 4ull * has_to_go(m, i)) * 0x9e3779b97f4a7c15u;
+        if (seen->links > 0)
+            hash = XXH3_64bits_withSeed(&seen->silent, sizeof seen->silent, hash);
+    }
+    return hash;
+}
+
 void isolated_note_choice(struct membership *m, bool is_look)
 {
     struct isolation *isolation = &m->isolation;
-    const uint64_t bars = isolation->bars;
-    isolation->bars = isolation->going = 0;
+    isolation->going = 0;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct choice_member *chosen = &isolation->choice.member[i];
         struct isolation_record *record = &isolation->record[i];
@@ -86,21 +109,13 @@ void isolated_note_choice(struct membership *m, bool is_look)
         note_since(
             m, &record->well_ns, state_is_isolated(&m->state.member[i]) && choice_serves(chosen));
         isolation->going += goes;
-        isolation->bars =
-            (isolation->bars + 2ull * isolation->view.member[i].links + goes) * 0x9e3779b97f4a7c15u;
     }
     isolation->widespread_looks =
         isolation->choice.is_widespread ? isolation->widespread_looks + is_look : 0;
+    const uint64_t bars = hash_of_bars(m);
     if (isolation->bars != bars)
         m->plan.planned_changes = 0;
-}
-
-/* If most members seem to be at fault, it is probably the network. Isolating them would leave
- * single copies, so the network gets time to recover. */
-static bool awaits_network(const struct membership *m)
-{
-    return m->isolation.choice.is_widespread && m->isolation.going > 0 &&
-           m->isolation.widespread_looks <= WIDESPREAD_LOOKS;
+    isolation->bars = bars;
 }
 
 bool isolated_is_due(const struct membership *m, uint16_t slot)

@@ -342,6 +342,9 @@ bool quotas_propose(struct membership *m);
 bool quotas_are_settled(struct membership *m);
 /* Blocks that a chain of class 0 uses on average; 0 while all have the quota of the class. */
 uint32_t quotas_mean_use(struct membership *m);
+/* True if the equal share is too high, and cannot fall. It may be so for the members' memory as a
+ * whole, or for one worker that has more vnodes than the others of its node. */
+bool quotas_are_tight(const struct membership *m);
 /* Call before joins are planned. Adds steps that drop joiners whose data no longer fits. */
 void quotas_begin_plan(struct steps *steps);
 /* Asks for another plan soon, since the use changes without any change of the state. */

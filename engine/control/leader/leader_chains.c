@@ -186,6 +186,14 @@ static uint8_t claim_to_plan(const struct membership *m)
     return is_overfull ? TORC_CLAIM_SPREAD : m->state.claim;
 }
 
+/* All that the plan concludes from how full the partitions are, as one number. It changes as
+ * clients write, without any command, and the plan is then made anew. */
+static uint8_t memory_verdicts(const struct membership *m)
+{
+    return (
+        uint8_t)(claim_to_plan(m) << 2 | capacity_quota_will_fall(m) << 1 | quotas_are_tight(m));
+}
+
 /* Members for the plan; `first` is class 0 with the quota to plan for. Returns a number that
  * changes when they do; m->plan.usable changes only with those that may hold replicas, and the
  * classes. */
@@ -576,7 +584,7 @@ static bool steps_of_plan(struct membership *m)
     }
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;
-    m->plan.planned_claim = claim_to_plan(m);
+    m->plan.planned_memory = memory_verdicts(m);
     /* The target may have changed: other chains need a pause now, and paused ones may need none. */
     m->leader.order.due_ns = m->leader.order.looked = 0;
     quotas_begin_plan(&steps);
@@ -618,7 +626,7 @@ bool leader_plan_chains(struct membership *m)
     if (membership_now(m) - m->leader.since_ns < PLAN_HEARTBEATS * m->config.heartbeat_ns)
         return false;
     const bool is_planned =
-        m->plan.planned_changes == m->state.changes && m->plan.planned_claim == claim_to_plan(m);
+        m->plan.planned_changes == m->state.changes && m->plan.planned_memory == memory_verdicts(m);
     if (!is_planned && steps_of_plan(m))
         return true;
     return m->plan.planned_changes == m->state.changes && order_propose_pause(m);

@@ -189,9 +189,7 @@ static bool has_uneven_class(const struct state *state)
     return false;
 }
 
-/* True if the equal share is too high, and cannot fall. It may be so for the members' memory as a
- * whole, or for one worker that has more vnodes than the others of its node. */
-static bool is_tight(const struct membership *m)
+bool quotas_are_tight(const struct membership *m)
 {
     const struct quota_facts worker = {.current = m->state.class[0].kv_blocks,
         .fits = m->capacity.now,
@@ -212,7 +210,7 @@ void quotas_begin_plan(struct steps *steps)
         return;
     follow_state(m);
     lending->lacks_shares =
-        (is_tight(m) || has_uneven_class(state)) && !ring_bucket_evicts(&state->bucket[0]);
+        (quotas_are_tight(m) || has_uneven_class(state)) && !ring_bucket_evicts(&state->bucket[0]);
     if (m->quotas.has_own || lending->lacks_shares)
         (void)look(m);
     for (uint32_t p = 0; p < state->class[0].partitions && lending_counts_use(lending); p++) {

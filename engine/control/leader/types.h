@@ -129,7 +129,7 @@ struct plan_usable {
 /* The leader's plan of chains (leader_chains.c). */
 struct chain_plan {
     uint64_t planned_changes; /* state.changes that it was made for, */
-    uint8_t planned_claim;    /* and enum torc_claim */
+    uint8_t planned_memory;   /* and memory_verdicts */
     uint64_t target_members;  /* a number for the members that the target was made for */
     uint64_t first_layouts;   /* bit of each class whose target is its first layout */
     bool first_layout_waits;  /* for a join, in one of these classes */

@@ -85,6 +85,23 @@ static void the_quota_makes_way_for_lost_replicas(void **state)
     sim_end(sim);
 }
 
+/* The repair waits for a lower quota, but the partitions outgrow that one meanwhile. */
+static void a_repair_stops_waiting_for_a_quota_that_cannot_fall(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(6, alike);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    sim->filled = 1000;
+    sim_run(sim, 300 * MS);
+    sim_kill(sim, 5);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
+    sim_run(sim, 20 * MS);
+    sim->filled = 1650;
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    assert_int_equal(quota_of(sim), BLOCKS / 9);
+    sim_end(sim);
+}
+
 /* Partitions are too full for fewer members: the chains stay short, and it is said why. */
 static void the_quota_never_goes_below_what_partitions_hold(void **state)
 {
@@ -438,6 +455,7 @@ TEST_GROUP(membership_capacity)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(six_members_hold_nearly_twice_what_three_hold),
         cmocka_unit_test(the_quota_makes_way_for_lost_replicas),
+        cmocka_unit_test(a_repair_stops_waiting_for_a_quota_that_cannot_fall),
         cmocka_unit_test(the_quota_never_goes_below_what_partitions_hold),
         cmocka_unit_test(lost_partitions_find_room_at_once),
         cmocka_unit_test(the_quota_waits_for_a_small_member),
