@@ -94,14 +94,22 @@ static inline struct link_timing link_timing_none(void)
     return (struct link_timing){.number = LINK_UNTIMED, .peer_sync_us = LINK_NO_NEWS};
 }
 
+/* If the next ring takes the peer out of a chain: with which ring it stops reading there. */
+enum link_leave {
+    LINK_STAYS,
+    LINK_LEAVES_WITH_THIS_RING, /* which names it as the leaver of each such chain */
+    LINK_LEAVES_WITH_NEXT_RING,
+};
+
 /* The read leases of both directions. */
 struct link_lease {
     uint64_t half_ns;       /* half of the one from the peer is over then */
     uint64_t epoch;         /* of the ring in which the peer granted it; 0: there is none */
     uint64_t granted_until; /* the last one to the peer, as link_common.grants_until */
     uint64_t peer_epoch;    /* the peer has this ring, or a newer one */
-    /* The owner's reasons to grant none: the peer begins to lag; the next ring takes it out. */
-    bool is_suspect, is_leaving;
+    /* The owner's reasons to grant none: */
+    bool is_suspect; /* the peer begins to lag */
+    uint8_t leave;   /* enum link_leave */
 };
 
 struct link {

@@ -9,6 +9,10 @@
  * A peer that begins to lag gets no more read leases (lag.c), so there is seldom anything to wait
  * for.
  *
+ * A member that leaves by plan stops reading one ring earlier, when it is named as the leaver. So
+ * that ring is all it needs to have. Otherwise two workers that leave each other's chains at once
+ * would each wait for the other to adopt the next ring.
+ *
  * The promises are timed by a clock that advances by at most a stride at a time, as in
  * cluster/lease.h. So a jump of the host's clock gains one stride, and the wait is that much
  * longer.
@@ -73,8 +77,10 @@ static void mark_leavers(struct worker *worker, const struct ring *next)
                 continue;
             const uint32_t link =
                 worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
-            if (link != WORKER_NO_LINK)
-                worker->vnodes.chains.link[link].lease.is_leaving = true;
+            const enum link_leave leave = ring->leaver[place] == i + 1 ? LINK_LEAVES_WITH_THIS_RING
+                                                                       : LINK_LEAVES_WITH_NEXT_RING;
+            if (link != WORKER_NO_LINK && worker->vnodes.chains.link[link].lease.leave < leave)
+                worker->vnodes.chains.link[link].lease.leave = (uint8_t)leave;
         }
     }
 }
@@ -96,12 +102,15 @@ bool worker_keeps_ring(struct worker *worker, const struct ring *next)
     bool keeps = grants->at < grants->forgotten_until;
     for (uint32_t i = 0; i < chains->links; i++) {
         struct link_lease *lease = &chains->link[i].lease;
-        lease->is_leaving |= ends_all;
-        if (!lease->is_leaving || grants->at >= lease->granted_until ||
-            lease->peer_epoch >= next->epoch)
+        if (ends_all)
+            lease->leave = LINK_LEAVES_WITH_NEXT_RING;
+        const struct ring *needed =
+            lease->leave == LINK_LEAVES_WITH_THIS_RING ? worker->ring : next;
+        if (lease->leave == LINK_STAYS || grants->at >= lease->granted_until ||
+            lease->peer_epoch >= needed->epoch)
             continue;
         keeps = true;
-        if (probes) /* a peer that has the ring too no longer uses its read lease */
+        if (probes) /* the answer names the peer's ring */
             vnode_probe(&worker->vnodes, i);
     }
     if (probes)
@@ -116,7 +125,7 @@ void worker_grants_follow_ring(struct worker *worker)
     const struct ring *ring = worker->ring;
     struct chain_set *chains = &worker->vnodes.chains;
     for (uint32_t i = 0; i < chains->links; i++) {
-        chains->link[i].lease.is_leaving = false;
+        chains->link[i].lease.leave = LINK_STAYS;
         if (ring->read_lease_ns != worker->links.lease_ns)
             chains->link[i].lease.granted_until = 0;
     }
@@ -128,7 +137,8 @@ void worker_grants_begin_link(struct worker *worker, struct link *link)
 {
     link->common = &worker->links;
     /* The ring that waits may take this peer out, too. */
-    link->lease.is_leaving = worker->grants.awaited > worker->revision;
+    link->lease.leave =
+        worker->grants.awaited > worker->revision ? LINK_LEAVES_WITH_NEXT_RING : LINK_STAYS;
 }
 
 void worker_grants_forget_link(struct worker *worker, const struct link *link)

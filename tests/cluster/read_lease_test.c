@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/replication/read_lease.h"
 #include "tests/harness/caller.h"
@@ -148,6 +149,78 @@ static void a_member_that_was_left_behind_answers_no_read(void **state)
             end(&scene);
         }
     }
+}
+
+/* One command names the member at that position as the leaver of `count` chains from `first` on. */
+static void name_leavers(struct scene *scene, uint32_t first, uint32_t count, unsigned position)
+{
+    const unsigned leader = world_leader(scene->world);
+    struct steps steps = {.m = world_node(scene->world, leader)->control->membership};
+    world_control(scene->world, leader);
+    for (uint32_t place = first; place < first + count; place++)
+        steps_add(&steps, COMMAND_LEAVER, place,
+            state_replicas(&steps.m->state, place)[position].member, 0);
+    assert_true(steps_propose(&steps));
+    world_control(scene->world, leader);
+}
+
+static void a_leaver_that_does_not_know_it_answers_no_read(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 3, .partitions = 1}, 2);
+    (void)state;
+    lease_and_cut_off(&scene);
+    name_leavers(&scene, scene.partition, 1, 2);
+    write_without_victim(&scene);
+    assert_int_not_equal(get(&scene), TORC_STATUS_OK);
+    end(&scene);
+}
+
+static bool has_given_up(struct world *world, void *vnode)
+{
+    (void)world;
+    return ((const struct vnode *)vnode)->gave_up != 0;
+}
+
+/* The victim has given up one chain, and the ring that leaves it behind takes it out of all. */
+static void a_leaver_of_one_chain_is_awaited_for_the_others(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 3}, 2);
+    const struct state *known = world_newest(scene.world);
+    const struct vnode_set *set = &world_node(scene.world, scene.victim)->worker[0]->vnodes;
+    const uint32_t last = known->places - 1;
+    (void)state;
+    assert_int_not_equal(scene.partition, last);
+    name_leavers(
+        &scene, last, 1, (unsigned)state_position(known, last, state_slot(known, scene.victim)));
+    assert_true(world_run_until(scene.world, has_given_up, &set->vnode[set->by_place[last]], MS));
+    world_stall(scene.world, scene.victim, 10000 * MS); /* so the leader does not learn it */
+    world_run(scene.world, MS);
+    assert_int_equal(caller_plain(scene.writer, WIRE_OP_PUT, scene.key, "old"), TORC_STATUS_OK);
+    lease_and_cut_off(&scene);
+    assert_int_not_equal(world_ring(scene.world)->leaver[last], 0);
+    write_without_victim(&scene);
+    assert_int_not_equal(get(&scene), TORC_STATUS_OK);
+    end(&scene);
+}
+
+static void members_that_leave_each_others_chains_wait_for_no_read_lease(void **state)
+{
+    enum { CHAINS = 32 };
+    struct scene scene = begin((struct world_config){.nodes = 4, .partitions = CHAINS}, 0);
+    (void)state;
+    for (unsigned i = 0; i < CHAINS; i++) { /* the writes bring read leases */
+        hand_key(scene.world, i, 0, scene.key);
+        assert_int_equal(caller_plain(scene.writer, WIRE_OP_PUT, scene.key, "v"), TORC_STATUS_OK);
+    }
+    const uint64_t epoch = world_ring(scene.world)->epoch;
+    name_leavers(&scene, 0, CHAINS, 1);
+    world_run(scene.world, MAX_LAG_NS / 8);
+    for (unsigned id = 1; id <= scene.nodes; id++) {
+        const struct ring *ring = world_node(scene.world, id)->worker[0]->ring;
+        for (uint32_t place = 0; place < CHAINS; place++)
+            assert_true(ring->chain_epoch[place] > epoch && ring->leaver[place] == 0);
+    }
+    end(&scene);
 }
 
 static void a_jump_of_the_grantors_clock_ends_no_read_lease(void **state)
@@ -320,6 +393,9 @@ TEST_GROUP(read_lease)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_that_was_left_behind_answers_no_read),
+        cmocka_unit_test(a_leaver_that_does_not_know_it_answers_no_read),
+        cmocka_unit_test(a_leaver_of_one_chain_is_awaited_for_the_others),
+        cmocka_unit_test(members_that_leave_each_others_chains_wait_for_no_read_lease),
         cmocka_unit_test(a_jump_of_the_grantors_clock_ends_no_read_lease),
         cmocka_unit_test(a_clock_that_goes_back_ends_the_holders_read_leases),
         cmocka_unit_test(a_read_lease_ends_before_its_grantors_lease),

@@ -8,7 +8,8 @@
  * that the rules allow is granted, and lasts until somebody waits for its end.
  *
  * NN nodes, of which the first CHAIN0 are the chain; ME changes of the ring; MIN is min_members.
- * With SWITCH, max_lag is off at first, and an operator turns it on and off.
+ * With SWITCH, max_lag is off at first, and an operator turns it on and off. With LEAVER, the
+ * leader may name a leaver, which begins no chain epoch, and which that member learns late.
  */
 #ifndef NN
 #define NN 3
@@ -33,6 +34,7 @@
 #define NO_SPACING     8  /* F4 */
 #define OTHERS_REPORT  9  /* F4: the reports of the other members end the wait */
 #define GOES_ON_ALONE  10 /* F5: one full member commits while another lags */
+#define TRUSTS_LEAVER  11 /* F3: nobody waits for a leaver, even if it does not know */
 #ifndef BUG
 #define BUG 0
 #endif
@@ -45,6 +47,7 @@
 typedef Ring {
     byte member[NN + 1]; /* the full members, then the joiner or NOBODY */
     byte length, fulls;  /* how many full members, and their set */
+    byte leaver;         /* a set of at most one full member */
     bit lags;            /* the joiner is a lagging member */
     bit on, was_on;      /* max_lag */
     bit read_only
@@ -56,6 +59,7 @@ byte at[NN];          /* each node's ring */
 byte lease[NN];       /* the oldest ring with which it may still have a lease */
 byte grant[NN * NN];  /* the set of rings of which a holder has a grantor's read lease */
 byte has, gated, counts; /* sets of nodes: has the write; awaits SYNC; waits for its joiner */
+byte gave_up;         /* the set of nodes that know that they are the leaver of their ring */
 byte removed;         /* members that went for another reason than lag */
 bit reported, acked;
 hidden byte i, j, k, since;
@@ -78,7 +82,7 @@ inline check() {
     assert(!acked || (holders & ~has) == 0);
     for (i : 0 .. NN - 1) {
         if
-        :: acked && !IN(has, i) && IS_FULL(i) && at[i] >= lease[i] ->
+        :: acked && !IN(has | gave_up, i) && IS_FULL(i) && at[i] >= lease[i] ->
             assert(OWN(i).on && OWN(i).length >= 3 && BUG != NO_READ_LEASE);
             for (j : 0 .. NN - 1) {
                 k = (BUG == ANY_EPOCH -> BIT(at[i] + 1) - 1 : BIT(at[i]));
@@ -106,8 +110,10 @@ inline grant_all(n) {
 
 inline adopt(n, e) {
     for (i : 0 .. NN - 1) {
+        k = at[i] >= e || (IN(OWN(n).leaver, i) &&
+            (at[i] > at[n] || (at[i] == at[n] && IN(gave_up, i)) || BUG == TRUSTS_LEAVER));
         if /* F3: it waits for the end of its read leases to a member that the ring takes out */
-        :: IS_FULL(n) && IN(OWN(n).fulls & ~ring[e].fulls, i) && at[i] < e && BUG != NO_HOLD ->
+        :: IS_FULL(n) && IN(OWN(n).fulls & ~ring[e].fulls, i) && !k && BUG != NO_HOLD ->
             GRANT(i, n) = 0
         :: else
         fi;
@@ -117,6 +123,7 @@ inline adopt(n, e) {
     k = IN(ring[e].fulls, n) && ring[e].member[0] != n && (k || !IS_FULL(n) || IN(gated, n));
     gated = gated & ~BIT(n) | k << n;
     counts = counts & ~BIT(n);
+    gave_up = gave_up & ~BIT(n);
     at[n] = e;
     grant_all(n);
     check()
@@ -236,6 +243,10 @@ end:
         lease[n] = (lease[n] == NEVER -> newest : lease[n]);
         end_ring()
     }
+#ifdef LEAVER
+    :: d_step { CHANGES && IN(TOP.fulls, n) && TOP.length > 2 && !TOP.leaver -> TOP.leaver = BIT(n) }
+    :: d_step { IN(OWN(n).leaver, n) -> gave_up = gave_up | BIT(n) }
+#endif
 #ifdef SWITCH
     :: d_step {
         CHANGES && n == 0 -> begin_ring(NOBODY); TOP.on = !TOP.on; TOP.was_on = 1; end_ring()
