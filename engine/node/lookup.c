@@ -139,12 +139,28 @@ void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
 
 /* ---- updates ---- */
 
+#define SPARSE_GAP_NS   UINT64_C(1000000) /* between sparse updates, on average */
+#define SPARSE_BURST_NS (64 * SPARSE_GAP_NS)
+
+/* Counts an update, and returns true while there are few. Prompt commit indexes cost two packets
+ * for each write, which a busy appliance would take from its own traffic. */
+static bool count_is_sparse(struct node_mirror *mirror)
+{
+    const uint64_t now_ns = mirror->worker->vnodes.chains.now_ns;
+    const uint64_t busy_ns = mirror->busy_until_ns > now_ns ? mirror->busy_until_ns - now_ns : 0;
+    if (busy_ns < 2 * SPARSE_BURST_NS)
+        mirror->busy_until_ns = now_ns + busy_ns + SPARSE_GAP_NS;
+    return busy_ns < SPARSE_BURST_NS;
+}
+
 static void report_update(struct kv_mirror *of_store, uint32_t vnode, struct torc_update *update)
 {
-    const struct node_mirror *mirror = (const struct node_mirror *)of_store;
+    struct node_mirror *mirror = (struct node_mirror *)of_store;
     update->worker = update->receiver = mirror->worker->number;
     update->expiry_ms = expiry_of_day(&mirror->worker->vnodes, vnode, update->expiry_ms);
-    if (update->cause == TORC_UPDATE_WRITTEN || update->cause == TORC_UPDATE_DELETED)
+    const bool is_write =
+        update->cause == TORC_UPDATE_WRITTEN || update->cause == TORC_UPDATE_DELETED;
+    if (is_write && count_is_sparse(mirror))
         prompt_ask(&mirror->worker->vnodes, vnode);
     mirror->updated(mirror->context, update);
 }

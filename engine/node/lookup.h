@@ -19,6 +19,7 @@ void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
 struct node_mirror {
     struct kv_mirror of_store;
     struct worker *worker;
+    uint64_t busy_until_ns;       /* a leaky bucket that measures the rate of updates */
     torc_update_callback updated; /* the caller sets these two */
     void *context;
 };

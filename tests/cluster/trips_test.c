@@ -11,6 +11,7 @@
 #include <torc/watch.h>
 #include <torc/xa.h>
 
+#include "engine/node/internal.h"
 #include "engine/node/lookup.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/caller.h"
@@ -573,6 +574,24 @@ static void embedded_nodes(void **state)
     }
 }
 
+static bool middle_is_prompt_at(uint64_t gap_ns)
+{
+    for (const uint64_t end_ns = now() + 600 * TALE_MS; now() < end_ns; pass(gap_ns))
+        OK(torc_client_put(client, a.data, a.bytes, "v", 1, LONG_NS, NULL, NULL));
+    const struct worker *middle = world_node(world, divide_member(world, 0, 1))->worker[0];
+    return middle->vnodes.chains.prompt_until_ns > middle->vnodes.chains.now_ns;
+}
+
+static void a_busy_embedded_node_lets_commit_indexes_wait(void **state)
+{
+    static struct node_mirror mirror;
+    (void)state;
+    mirror = (struct node_mirror){.updated = updated};
+    assert_true(node_mirror_begin(world_node(world, divide_member(world, 0, 0)), 0, &mirror));
+    assert_false(middle_is_prompt_at(TALE_MS / 4));
+    assert_true(middle_is_prompt_at(2 * TALE_MS));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
 
 TEST_GROUP(trips)
@@ -590,6 +609,7 @@ TEST_GROUP(trips)
         TEST(watches_that_cannot_reach_the_tail),
         TEST(watches_of_a_steady_stream),
         cmocka_unit_test(embedded_nodes),
+        TEST(a_busy_embedded_node_lets_commit_indexes_wait),
         TEST(xa),
     };
     int failed = 0;
