@@ -81,6 +81,7 @@ static void renew(struct state *state, const struct account *seen, struct state_
     } else if (row->renewals == seen->renewals) {
         row->salt = seen->salt;
         row->renewals++;
+        row->restored = 0;
         result->ring = true;
     } else if (row->salt != seen->salt) {
         state_refuse(result, TORC_STATUS_MISMATCH,

@@ -484,6 +484,10 @@ static void a_restored_account_needs_level_5_and_an_unused_id(void **state)
     const size_t bytes = state_accounts_bytes(world_newest(world)->accounts.slots);
     state_accounts_write(world_newest(world), image);
     assert_int_equal(state_accounts_open(image, bytes), bytes);
+    struct account renewed = saved;
+    renewed.salt++;
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, renewed)->status, TORC_STATUS_OK);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_RESTORE, renewed)->status, TORC_STATUS_MISMATCH);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_REMOVE, saved)->status, TORC_STATUS_OK);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_RESTORE, saved)->status, TORC_STATUS_MISMATCH);
     const struct account next = add(world, "next", ALL, 0);
