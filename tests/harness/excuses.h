@@ -43,6 +43,7 @@
     X(order_kept)                                                                                  \
     X(transfer_beyond_limit)                                                                       \
     X(scan_held)                                                                                   \
+    X(drained_onto_fault)                                                                          \
     X(too_few_voters)                                                                              \
     X(waits_for_session)
 

@@ -270,6 +270,25 @@ static void note_long_packets(struct service_check *check)
     check->drop_ns[check->drops++] = world_now_ns(world);
 }
 
+/* True if an operator has drained so many healthy members that the data must go to a faulty one. */
+static bool is_drained_onto_fault(const struct service_check *check)
+{
+    const struct state *state = fate_state(check->run->fate);
+    unsigned drained = 0, faulty = 0, healthy = 0;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        const struct state_member *member = &state->member[i];
+        if (member->state != STATE_UP || member->is_witness)
+            continue;
+        if ((member->flags & STATE_DRAINING) != 0)
+            drained++;
+        else if (check->faulty_ns[member->id] > world_now_ns(check->run->world))
+            faulty++;
+        else
+            healthy++;
+    }
+    return drained > 0 && faulty > 0 && healthy < state_min_members(state);
+}
+
 void service_follow(struct service_check *check)
 {
     struct run *run = check->run;
@@ -280,7 +299,8 @@ void service_follow(struct service_check *check)
     note_long_packets(check);
     const bool has_fault = now_ns < faults_end_ns(check);
     if (!is_in_outage(check)) {
-        if (has_fault && EXCUSED(too_few_voters, planner_left_too_few(run->planner)))
+        if (has_fault && (EXCUSED(too_few_voters, planner_left_too_few(run->planner)) ||
+                             EXCUSED(drained_onto_fault, is_drained_onto_fault(check))))
             open_outage(check);
         return;
     }
