@@ -529,6 +529,25 @@ static void a_holder_that_cannot_join_delays_writes_only_for_a_while(void **unus
     ends_without_loss(&scene);
 }
 
+static void note_why(void *why, const struct transfer_queued *transfer)
+{
+    *(enum transfer_why *)why = transfer->why;
+}
+
+/* The plan leaves a chain alone while it waits for a former member, or for a comparison. */
+static void the_repair_of_a_held_chain_says_why_it_waits(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.nodes = 3, .replicas = 2});
+    struct membership *m = leader_of(scene.world);
+    enum transfer_why why = TRANSFER_MOVES;
+    m->digests.chain[0].is_pinned = true;
+    dies(scene.world, world_leader(scene.world) != scene.tail ? scene.tail : scene.head);
+    transfers_walk_queue(m, note_why, &why);
+    assert_int_equal(why, TRANSFER_CHAIN_BUSY);
+    world_destroy(scene.world);
+}
+
 /* ---- N7 ---- */
 
 static void salvage_waits_for_a_holder_that_is_only_unreachable(void **unused)
@@ -823,6 +842,7 @@ TEST_GROUP(holders)
         cmocka_unit_test(a_lagging_member_returns_into_a_read_only_chain_with_all_writes),
         cmocka_unit_test(after_a_crash_of_all_one_more_failure_stops_nothing),
         cmocka_unit_test(a_holder_that_cannot_join_delays_writes_only_for_a_while),
+        cmocka_unit_test(the_repair_of_a_held_chain_says_why_it_waits),
         cmocka_unit_test(salvage_waits_for_a_holder_that_is_only_unreachable),
         cmocka_unit_test(salvage_waits_for_all_nodes_and_takes_a_stale_copy),
         cmocka_unit_test(each_way_to_start_empty_is_reported),

@@ -30,6 +30,9 @@ void leader_heartbeat(struct membership *m, uint32_t id, uint64_t incarnation,
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *fact);
 /* Proposes the next steps of chains. True if there were any. */
 bool leader_plan_chains(struct membership *m);
+/* True if the chain takes no planned step: it waits for a log, for its division (D5), for a
+ * replica that differs to leave, or for a lagging or former member. */
+bool leader_holds_chain(const struct membership *m, uint32_t place);
 /* True if no chain needs a step. */
 bool leader_plan_is_done(const struct membership *m);
 /* The chains as they would be with these members, by slot, into target[partitions]. Leaves the

@@ -265,9 +265,7 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .chain = m->plan.chain + class->first};
 }
 
-/* True if the chain takes no planned step: it waits for a log, for its division (D5), for a
- * replica that differs to leave, or for a lagging or former member. */
-static bool is_held(const struct membership *m, uint32_t place)
+bool leader_holds_chain(const struct membership *m, uint32_t place)
 {
     return state_halted(&m->state, place) || state_is_halving(&m->state, place) ||
            digests_hold(m, place) || lagging_holds_chain(m, place) || holders_go_first(m, place);
@@ -277,7 +275,7 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
 {
     struct membership *m = steps->m;
     const struct state_chain *chain = &m->state.chain[place];
-    if (is_held(m, place))
+    if (leader_holds_chain(m, place))
         return;
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
@@ -312,7 +310,7 @@ static uint32_t joins_of_member(void *context, uint16_t slot)
 static bool partition_is_held(void *context, uint32_t partition)
 {
     const struct planned_class *of = context;
-    return is_held(of->m, of->class->first + partition);
+    return leader_holds_chain(of->m, of->class->first + partition);
 }
 
 static uint8_t worker_of_replica(void *context, uint32_t partition, unsigned position)

@@ -206,7 +206,7 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
     if (queue->lacks_report)
         return TRANSFER_NO_REPORT;
     if (transfer->follows || chain->joined != 0 || chain->leaver != 0 ||
-        state_is_halving(&m->state, transfer->place))
+        leader_holds_chain(m, transfer->place))
         return TRANSFER_CHAIN_BUSY;
     const enum transfer_why limit =
         transfers_limit_reached(m, &queue->counts, transfer->source, to);
