@@ -7,6 +7,7 @@
  * Clients also reach a node at its world_address, as by a name.
  */
 #include "engine/base/prng.h"
+#include "engine/node/internal.h"
 #include "engine/wire/control.h"
 #include "tests/harness/world_inside.h"
 
@@ -140,15 +141,27 @@ struct torc_addr world_destination(
     return to;
 }
 
-/* The member of the node's own ring that has that address and incarnation; 0: none. */
-static unsigned member_meant(
-    const struct world *world, unsigned id, uint32_t ip, uint64_t incarnation)
+/* The member of the ring that has that address and incarnation; 0: none. */
+static unsigned member_in(const struct ring *ring, uint32_t ip, uint64_t incarnation)
 {
-    const struct ring *ring = world_meeting(world, id)->ring.current;
     for (uint16_t i = 0; ring != NULL && i < ring->members; i++)
         if (ring->member[i].address.ip == ip && ring->member[i].incarnation == incarnation)
             return ring->member[i].id;
     return 0;
+}
+
+/* The other end of a packet of data, by the node's own ring. A worker may still have an older one,
+ * until the read leases that it has granted are over (F3). */
+static unsigned member_meant(
+    const struct world *world, const struct world_heard *heard, uint64_t incarnation)
+{
+    const struct node *node = world->node[heard->id].node;
+    const unsigned id = member_in(node->shared.ring.current, heard->other.ip, incarnation);
+    if (id != 0 || heard->worker >= node->shared.workers)
+        return id;
+    const struct worker *worker = node->worker[heard->worker];
+    const bool keeps_ring = worker->grants.awaited > worker->revision;
+    return keeps_ring ? member_in(worker->ring, heard->other.ip, incarnation) : 0;
 }
 
 struct torc_addr world_heard_address(const struct world *world, const struct world_heard *heard)
@@ -163,9 +176,9 @@ struct torc_addr world_heard_address(const struct world *world, const struct wor
         return other;
     const bool asks = heard->sent && header->type == WIRE_PRESENT && present->echo == 0;
     if (header->type == WIRE_DATA && heard->sent) {
-        id = member_meant(world, heard->id, other.ip, header->receiver_incarnation);
+        id = member_meant(world, heard, header->receiver_incarnation);
     } else if (header->type == WIRE_DATA) { /* another node may have the address by now */
-        id = member_meant(world, heard->id, other.ip, header->sender_incarnation);
+        id = member_meant(world, heard, header->sender_incarnation);
     }
     const bool is_unknown = header->type == WIRE_DATA && !heard->sent && id == 0;
     if (is_unknown || header->type == WIRE_CONTROL || asks) {
