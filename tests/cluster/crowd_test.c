@@ -184,6 +184,29 @@ static void beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends(void 
     world_destroy(world);
 }
 
+/* The head lags and returns more often than session_idle. One client writes, and the rest is gone.
+ */
+static void abandoned_sessions_make_room_although_the_chain_keeps_changing(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){.sessions = 10, .max_lag_ns = 5 * MS});
+    struct hand *crowd = crowd_of(world, 10), late = hand_new(world, 14);
+    for (unsigned i = 0; i < 3; i++) {
+        const struct ring *ring = world_ring(world);
+        assert_int_equal(hand_do(crowd, 0, WIRE_OP_ADD, "n", NULL, 1).status, TORC_STATUS_OK);
+        assert_true(world_accuse(world, ring->member[ring_chain(ring, 0)->member].id));
+        world_run(world, 1000 * MS);
+        /* Clients get time to reach the new head. */
+        assert_int_equal(ask_for_a_session(&late, 1).status, TORC_STATUS_SESSIONS_FULL);
+        world_run(world, 2000 * MS);
+    }
+    assert_true(hand_open(&late, 0, 1));
+    world_run(world, 500 * MS);
+    assert_int_equal(hand_do(crowd, 0, WIRE_OP_ADD, "n", NULL, 1).status, TORC_STATUS_OK);
+    free(crowd);
+    world_destroy(world);
+}
+
 static void sessions_end_before_a_member_with_less_memory_joins(void **state)
 {
     (void)state;
@@ -229,6 +252,7 @@ TEST_GROUP(crowd)
         cmocka_unit_test(large_writes_go_on_while_others_hold_all_windows),
         cmocka_unit_test(without_a_window_each_write_follows_the_answer_to_the_previous_one),
         cmocka_unit_test(beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends),
+        cmocka_unit_test(abandoned_sessions_make_room_although_the_chain_keeps_changing),
         cmocka_unit_test(sessions_end_before_a_member_with_less_memory_joins),
         cmocka_unit_test(sessions_do_not_grow_beside_an_older_release),
     };

@@ -24,6 +24,14 @@ static uint64_t sessions_kept_ns(const struct vnode_set *set)
                               : ring_session_kept_ns(class);
 }
 
+/* Call when a client finds no free session. After a change of the chain, all sessions count as just
+ * used, since the former head may have had requests that it did not append. In a chain that keeps
+ * changing, none would ever end. So that grace is cut down to the time that a retry needs. */
+static void shorten_grace(struct vnode_set *set, uint32_t vnode)
+{
+    session_end_grace(set->sessions, vnode, ring_session_kept_ns(&set->ring->class[0]));
+}
+
 /* Returns the number of entries with that operation behind entry `after`, up to entry `last`. */
 static uint32_t count_entries(
     const struct vnode_set *set, uint32_t vnode, uint8_t operation, uint64_t after, uint64_t last)
@@ -140,6 +148,7 @@ static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16
     }
     if (2 * count < ring_sessions(set->ring))
         return true;
+    shorten_grace(set, vnode);
     if (now_ns <= kept_ns || !vnode_may_append(set, vnode) ||
         !session_idle_of(set->sessions, vnode, account, now_ns - kept_ns, &close.session))
         return false;
@@ -161,6 +170,7 @@ static bool ensure_session_fits(struct vnode_set *set, uint32_t vnode, uint16_t 
     const uint32_t count = vnode_sessions_to_come(set, vnode);
     if (count < limit)
         return true;
+    shorten_grace(set, vnode);
     if (count > limit || !vnode_close_idle(set, vnode, sessions_kept_ns(set)))
         return false;
     COUNT(set->counters->sessions_ended);

@@ -175,6 +175,8 @@ bool session_leave(
 /* Forgets the vnode's requests in flight, and counts its sessions as used now. Call it when
  * the chain of a head changes. */
 void session_forget_in_flight(struct session_table *table, uint32_t vnode);
+/* If that was over grace_ns ago, each session counts as used only when this member last saw it. */
+void session_end_grace(struct session_table *table, uint32_t vnode, uint64_t grace_ns);
 
 uint32_t session_count(const struct session_table *table, uint32_t vnode);
 /* Sessions that each vnode has memory for. */

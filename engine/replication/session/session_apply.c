@@ -81,6 +81,7 @@ static __attribute__((noinline)) void session_applied_elsewhere(struct session_t
     if (table->frozen_now != 0)
         session_keep(table, vnode, session);
     session->applied = session_span_with(session->applied, request);
+    session->used_ns = table->now_ns;
     const uint64_t word = session_answer_word(table, session, number, answer);
     if (number < highest) {
         session_answer_slot(table, session, number)->answer = word;

@@ -127,11 +127,24 @@ static bool session_ends(struct session *session, uint64_t before_ns, struct wir
     return true;
 }
 
+/* Before the last change of the chain, only the sessions that nobody can use count as idle. */
+static uint64_t idle_before(const struct session_vnode *owner, uint64_t before_ns)
+{
+    return before_ns > owner->changed_ns ? before_ns : 1;
+}
+
+void session_end_grace(struct session_table *table, uint32_t vnode, uint64_t grace_ns)
+{
+    if (table->now_ns - table->vnodes[vnode].changed_ns > grace_ns)
+        table->vnodes[vnode].changed_ns = 0;
+}
+
 bool session_idle(
     struct session_table *table, uint32_t vnode, uint64_t before_ns, struct wire_session *id)
 {
     struct session_vnode *owner = &table->vnodes[vnode];
     struct session *idlest = NULL;
+    before_ns = idle_before(owner, before_ns);
     if (before_ns <= owner->idle_from_ns)
         return false;
     if (owner->idle_cursor == 0)
@@ -160,7 +173,7 @@ bool session_idle_of(struct session_table *table, uint32_t vnode, uint16_t accou
         owner->account_cursor = index + 1 < owner->made ? index + 1 : 0;
         if (accounts[index] != account)
             continue;
-        if (session_ends(session_at(table, vnode, index), before_ns, id))
+        if (session_ends(session_at(table, vnode, index), idle_before(owner, before_ns), id))
             return true;
         looks++;
     }
@@ -194,12 +207,16 @@ void session_forget_in_flight(struct session_table *table, uint32_t vnode)
     struct session_vnode *owner = &table->vnodes[vnode];
     owner->idle_cursor = 0;
     owner->idle_from_ns = 0;
+    owner->changed_ns = table->now_ns;
     for (uint32_t i = 0; i < owner->made; i++) {
         struct session *session = session_at(table, vnode, i);
         if (session == NULL)
             continue;
         session->appended = 0;
-        session->used_ns = session->life == 0 ? 0 : table->now_ns;
+        if (session->life == 0)
+            session->used_ns = 0;
+        else if (session->used_ns == 0 || session->used_ns == UINT64_MAX) /* replayed, or closing */
+            session->used_ns = table->now_ns;
         memset(session_skipped_slot(table, session, 0), 0, (session->mask + 1) * sizeof(uint32_t));
     }
 }

@@ -16,9 +16,9 @@ struct session {
     /* committed: changed by entries only */
     uint64_t applied; /* session_span of the requests that were applied */
     uint64_t answer;  /* to the highest number, as in a slot; its result is in its slot */
-    /* only at the head */
-    uint64_t appended; /* session_span of requests appended */
-    uint64_t used_ns;  /* last request; UINT64_MAX: being closed */
+    /* this member's own */
+    uint64_t appended; /* at the head: session_span of requests appended */
+    uint64_t used_ns;  /* last request that it took or applied; UINT64_MAX: being closed */
     /* Its slots: one of its own, or a window. Members may differ in these. */
     uint32_t first; /* in session_table.answer */
     uint32_t mask;  /* their number minus 1 */
@@ -65,6 +65,7 @@ struct session_vnode {
     uint32_t window_cursor, idle_cursor, account_cursor; /* where these searches continue */
     uint64_t idle_from_ns; /* no session was last used before that; 0: not known */
     uint64_t round_ns;     /* the same among those before idle_cursor */
+    uint64_t changed_ns;   /* all sessions count as used then, when the chain last changed */
 };
 
 /* What a request does not need of a session. */
@@ -337,6 +338,7 @@ static inline __attribute__((always_inline)) void session_applied_next(struct se
     if (TORC_UNLIKELY(table->frozen_now != 0))
         session_keep(table, vnode, session);
     session->applied = session_span_next(session->applied, request);
+    session->used_ns = table->now_ns;
     if (request->awaited_behind != 0) /* else the client no longer awaits the earlier answer */
         session_answer_slot(table, session, request->number - 1)->answer = session->answer;
     session->answer = session_answer_word(table, session, request->number, answer);
