@@ -185,7 +185,9 @@ static bool serves_reliably(const struct choosing *c, uint16_t slot)
     return serves(c, slot) && !c->view->member[slot].is_unfit && !c->view->member[slot].is_stopping;
 }
 
-/* True if, without the member, one of its chains has fewer than min_members that count. */
+/* True if, without the member, one of its chains has fewer than min_members that count. A stuck
+ * member is needed only as the last one: with it, the chain takes neither writes nor a new member.
+ */
 static bool chain_needs(
     const struct choosing *c, uint16_t slot, bool (*counts)(const struct choosing *, uint16_t))
 {
@@ -197,7 +199,8 @@ static bool chain_needs(
             const uint16_t other = state_replicas(c->state, p)[i].member;
             others += other != slot && state_serves(c->state, p, i) && counts(c, other);
         }
-        if (others == 0 || others < state_class_of(c->state, p)->min_members)
+        const bool is_short = others < state_class_of(c->state, p)->min_members;
+        if (others == 0 || (is_short && !c->view->member[slot].is_stuck))
             return true;
     }
     return false;

@@ -3,6 +3,7 @@
  * Read-only chains and their holders (N1 to N7, M9, D13 to D15). Unless a test says otherwise, it
  * has a pair with a witness, one partition, and min_members 2.
  */
+#include "drivers/disk/sim.h"
 #include "engine/replication/stale.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/divide.h"
@@ -487,6 +488,28 @@ static void a_lagging_member_returns_into_a_read_only_chain_with_all_writes(void
     }
 }
 
+/* While one member is down, the disk of another hangs for good. min_members needs that one, but
+ * nobody can join a chain that commits nothing. */
+static void a_hung_disk_makes_way_for_a_joiner(void **unused)
+{
+    (void)unused;
+    for (unsigned position = 0; position < 2; position++) {
+        struct scene scene = scene_of((struct world_config){
+            .nodes = 3, .max_lag_ns = WORLD_MAX_LAG_AUTO, .class.durability = DISK});
+        struct world *world = scene.world;
+        const unsigned away = world_leader(world) % 3 + 1;
+        dies(world, away);
+        durable_put(&scene.hand, 0, 1, 2);
+        disk_sim_sick(world_disk(world, divide_member(world, 0, position)), UINT64_MAX / 2, 0);
+        assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_TIMED_OUT);
+        world_start(world, away);
+        world_run(world, 4 * leader_of(world)->config.data_away_ns);
+        durable_is_there(&scene.hand, 0, 1, 2);
+        durable_put(&scene.hand, 0, 1, 3);
+        ends_without_loss(&scene);
+    }
+}
+
 /* ---- N6 ---- */
 
 /* Three replicas with min_members 1 crash. The chain has resumed, and its joins do not end. */
@@ -840,6 +863,7 @@ TEST_GROUP(holders)
         cmocka_unit_test(a_smaller_node_repairs_read_only_chains),
         cmocka_unit_test(a_joiner_needs_memory_for_the_sessions_that_exist),
         cmocka_unit_test(a_lagging_member_returns_into_a_read_only_chain_with_all_writes),
+        cmocka_unit_test(a_hung_disk_makes_way_for_a_joiner),
         cmocka_unit_test(after_a_crash_of_all_one_more_failure_stops_nothing),
         cmocka_unit_test(a_holder_that_cannot_join_delays_writes_only_for_a_while),
         cmocka_unit_test(the_repair_of_a_held_chain_says_why_it_waits),
