@@ -314,8 +314,8 @@ void service_follow(struct service_check *check)
     const uint64_t lasted_ns = check->serves_ns - check->window[check->windows - 1].from_ns;
     const uint64_t retried_ns = check->serves_ns + max_of(earlier(lasted_ns, LINK_RTO_MAX_NS),
                                                        2 * plan_lease_ns(&run->plan));
-    if (now_ns < retried_ns ||
-        (crew_oldest_call_ns(run->crew) < retried_ns && now_ns < retried_ns + BACKLOG_NS))
+    const uint64_t oldest_ns = earlier(crew_oldest_call_ns(run->crew), scans_call_ns(run->scans));
+    if (now_ns < retried_ns || (oldest_ns < retried_ns && now_ns < retried_ns + BACKLOG_NS))
         return;
     run_tell(run, "the outage is over");
     close_outage(check, now_ns);

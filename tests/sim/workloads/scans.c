@@ -425,6 +425,11 @@ void scans_stop(struct scans *scans)
         scans->stopped = true;
 }
 
+uint64_t scans_call_ns(const struct scans *scans)
+{
+    return scans != NULL && scans->asks ? scans->asked_ns : UINT64_MAX;
+}
+
 uint64_t scans_moments(const struct scans *scans)
 {
     return scans != NULL ? scans->moments : 0;
