@@ -67,7 +67,8 @@ static void look_at_member(struct membership *m, uint16_t slot)
     const bool lags = look_at_ring(m, slot);
     seen->is_unfit = lags || lag_disk_delays_chains(m, slot) || restarts_must_wait(m, slot) ||
                      lagging_is_replaced(m, slot);
-    seen->is_stuck = lag_disk_delays_chains(m, slot) &&
+    /* Only from level 5 on does its copy still count after it has left a short chain (N2). */
+    seen->is_stuck = m->state.level >= LEVEL_0_5 && lag_disk_delays_chains(m, slot) &&
                      m->lag.row[slot].disk_ms >= m->config.data_away_ns / 1000000;
 }
 
