@@ -79,6 +79,7 @@ static void mark_leavers(struct worker *worker, const struct ring *next)
                 worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
             const enum link_leave leave = ring->leaver[place] == i + 1 ? LINK_LEAVES_WITH_THIS_RING
                                                                        : LINK_LEAVES_WITH_NEXT_RING;
+            /* If the peer leaves several chains, the later ring counts. */
             if (link != WORKER_NO_LINK && worker->vnodes.chains.link[link].lease.leave < leave)
                 worker->vnodes.chains.link[link].lease.leave = (uint8_t)leave;
         }

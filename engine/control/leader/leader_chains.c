@@ -190,8 +190,8 @@ static uint8_t claim_to_plan(const struct membership *m)
  * clients write, without any command, and the plan is then made anew. */
 static uint8_t memory_verdicts(const struct membership *m)
 {
-    return (
-        uint8_t)(claim_to_plan(m) << 2 | capacity_quota_will_fall(m) << 1 | quotas_are_tight(m));
+    const bool will_fall = capacity_quota_will_fall(m), is_tight = quotas_are_tight(m);
+    return (uint8_t)(claim_to_plan(m) << 2 | will_fall << 1 | is_tight);
 }
 
 /* Members for the plan; `first` is class 0 with the quota to plan for. Returns a number that

@@ -127,7 +127,8 @@ static bool session_ends(struct session *session, uint64_t before_ns, struct wir
     return true;
 }
 
-/* Before the last change of the chain, only the sessions that nobody can use count as idle. */
+/* Returns the time before which a session must have been last used to count as idle. If the chain
+ * has changed since `before_ns`, that is 1: only sessions that nobody can use have used_ns 0. */
 static uint64_t idle_before(const struct session_vnode *owner, uint64_t before_ns)
 {
     return before_ns > owner->changed_ns ? before_ns : 1;
