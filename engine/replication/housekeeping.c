@@ -2,6 +2,7 @@
  *
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
+#include "engine/replication/head.h"
 #include "engine/replication/join/lagging.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/machine.h"
@@ -54,7 +55,7 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
         chain_scan(&set->chains, vnode);
         if (set->vnode[vnode].use != VNODE_IN_CHAIN)
             continue;
-        if (set->ring != NULL && chain->refuses == 0 && chain_is_head(chain))
+        if (set->ring != NULL && chain_is_head(chain) && head_chain_is_open(set, chain))
             vnode_close_idle(set, vnode, (uint64_t)set->ring->class[0].session_idle_ms * 1000000);
         if (set->ring != NULL && chain_is_head(chain))
             vnode_sessions_shrink(set, vnode);

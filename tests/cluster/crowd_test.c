@@ -244,6 +244,22 @@ static void sessions_do_not_grow_beside_an_older_release(void **state)
     world_destroy(world);
 }
 
+/* With on_loss: empty, a head takes entries only under a lease. */
+static void sessions_end_in_a_chain_that_needs_a_lease(void **state)
+{
+    (void)state;
+    struct world *world =
+        new_world((struct world_config){.sessions = 20, .class.on_loss = RING_ON_LOSS_EMPTY});
+    struct hand *crowd = crowd_of(world, 2);
+    hand_send(&crowd[0], 0, 0, WIRE_OP_SESSION_CLOSE, 0, NULL, NULL, 0);
+    world_run(world, 10 * MS);
+    assert_int_equal(sessions_of(world, 1), 1);
+    world_run(world, (IDLE_MS + 100) * MS);
+    assert_int_equal(sessions_of(world, 1), 0);
+    free(crowd);
+    world_destroy(world);
+}
+
 TEST_GROUP(crowd)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +271,7 @@ TEST_GROUP(crowd)
         cmocka_unit_test(abandoned_sessions_make_room_although_the_chain_keeps_changing),
         cmocka_unit_test(sessions_end_before_a_member_with_less_memory_joins),
         cmocka_unit_test(sessions_do_not_grow_beside_an_older_release),
+        cmocka_unit_test(sessions_end_in_a_chain_that_needs_a_lease),
     };
     return GROUP_RUN(tests);
 }

@@ -124,7 +124,7 @@ bool vnode_sessions_replay(
 __attribute__((noinline)) void head_close_session(
     struct vnode_set *set, uint32_t vnode, const struct wire_request *request, uint64_t life)
 {
-    if (set->chains.chain[vnode].refuses != 0 || !vnode_may_append(set, vnode) ||
+    if (!vnode_takes_writes(set, vnode, 0) || !vnode_may_append(set, vnode) ||
         !session_leave(set->sessions, vnode, &request->session, life))
         return;
     head_create_rare(set, vnode, request, (struct torc_addr){0}, 0, 0);
