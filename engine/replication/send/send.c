@@ -114,6 +114,17 @@ static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_pac
     return CHAIN_DONE;
 }
 
+/* Moves the first vnode of the packet's list to its end, since it has had its turn. A busy chain
+ * could otherwise keep a link that lacks credit to itself. A large entry is finished first. */
+static __attribute__((noinline)) void chain_pass_turn(
+    struct chain_packet *packet, struct chain *chain)
+{
+    if (packet->set->cold[chain->vnode].fragments_sent != 0)
+        return;
+    chain_list_from(packet->link, packet->rank, chain_item_done(chain, CHAIN_DOWN));
+    chain_list(packet->set, chain, CHAIN_DOWN);
+}
+
 /* Adds the new frames of the packet's rank, vnode by vnode in the order of their list. */
 static __attribute__((noinline)) enum chain_fill chain_put_pending(
     struct chain_packet *restrict packet)
@@ -128,8 +139,13 @@ static __attribute__((noinline)) enum chain_fill chain_put_pending(
                 break;
             item = chain_item_done(chain, CHAIN_UP);
         } else {
-            if (chain_put_item(packet, item) == CHAIN_PACKET_FULL)
-                break;
+            const uint64_t sent = chain->sent;
+            if (chain_put_item(packet, item) == CHAIN_PACKET_FULL) {
+                chain_list_from(packet->link, packet->rank, item);
+                if (chain->sent != sent)
+                    chain_pass_turn(packet, chain);
+                return CHAIN_PACKET_FULL;
+            }
             item = chain_item_done(chain, (enum chain_direction)(item % 2));
         }
     }
