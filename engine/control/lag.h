@@ -154,6 +154,8 @@ uint64_t lag_step(struct membership *m);
 
 /* True if the member is up and votes. */
 bool lag_is_voter(const struct membership *m, uint16_t slot);
+/* True if the member has an accusation against it for which the voters may depose a leader. */
+bool lag_is_suspect(const struct membership *m, uint32_t id);
 /* Decides whether this voter doubts the leader, and campaigns. Returns when to call it again. */
 uint64_t lag_election_step(struct membership *m);
 

@@ -21,6 +21,14 @@ bool lag_is_voter(const struct membership *m, uint16_t slot)
            raft_member_role(m->consensus.raft, state_raft_id(member->disk)) == RAFT_VOTER;
 }
 
+bool lag_is_suspect(const struct membership *m, uint32_t id)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (lag_is_accuser(m, i) && lag_accusation(m, i, id) == WIRE_LAG_LINK)
+            return true;
+    return false;
+}
+
 static bool was_doubted(const struct membership *m)
 {
     const uint64_t doubted_ns = m->lag.election.doubted_ns;
@@ -55,9 +63,7 @@ static uint64_t watch_leader(struct membership *m)
      * members, and would then get the lead back after each election (G2). */
     if (state_is_isolated(&m->state.member[slot]))
         return UINT64_MAX;
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        election->is_watching |=
-            lag_is_accuser(m, i) && lag_accusation(m, i, election->leader) == WIRE_LAG_LINK;
+    election->is_watching = lag_is_suspect(m, election->leader);
     struct lag_row *row = &m->lag.row[slot];
     if (election->is_watching && !was_watching)
         row->overdue_ns = m->lag.news_ns = membership_now(m); /* this step asks it */

@@ -38,6 +38,7 @@ bugs_groups = [
   'last_vote_leaves',
   'late_answer_vouches_for_the_dead',
   'late_packet_revives_the_dead',
+  'lead_handed_back_and_forth',
   'leader_counts_its_former_self',
   'leaders_that_leave',
   'leaver_after_a_loss',

@@ -40,7 +40,9 @@ static bool is_due(const struct membership *m)
     const struct handover *handover = &m->leader.handover;
     if (leave_is_wanted(m))
         return state_leavable_of(&m->state, own_slot(m), STATE_LEAVES_NOW) == 0;
-    if (handover_is_ordered(m) && m->state.member[handover->successor].flags == 0)
+    /* A suspect could be deposed at once (F7), and then no leader would ever outlast a lease. */
+    const struct state_member *successor = &m->state.member[handover->successor];
+    if (handover_is_ordered(m) && successor->flags == 0 && !lag_is_suspect(m, successor->id))
         return true;
     if (isolated_is_under_way(m))
         return false; /* the successor would have to find the fault again */
