@@ -70,6 +70,7 @@ struct heartbeat {
     uint64_t sent_ns;      /* when the last one was sent */
     uint64_t reports_seen; /* a sum that changes when a worker's reports do */
     bool reports_open;     /* the cluster state still waits for one of them */
+    bool is_up;            /* this incarnation was up at the last step */
     uint64_t kept_at_ns;   /* when to report again what this node's disk kept */
     struct usage_timer usage;
     uint64_t kept_to; /* changes whenever that is due at once: see kept_is_due */

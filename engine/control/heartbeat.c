@@ -290,7 +290,10 @@ void heartbeat_follow_raft(struct membership *m)
 uint64_t heartbeat_step(struct membership *m)
 {
     const struct peer *leader = heartbeat_to(m);
-    bool due = membership_now(m) >= m->heartbeat.due_ns;
+    /* A member that has come up may have chains a moment later, and needs a lease for them. */
+    const bool was_up = m->heartbeat.is_up;
+    m->heartbeat.is_up = own_incarnation_is_up(m);
+    bool due = membership_now(m) >= m->heartbeat.due_ns || (m->heartbeat.is_up && !was_up);
     bool moved = reports_moved(m);
     m->heartbeat.reports_open |= moved;
     if (due) {

@@ -41,6 +41,7 @@ bugs_groups = [
   'lead_handed_back_and_forth',
   'leader_counts_its_former_self',
   'leaders_that_leave',
+  'lease_asked_for_late',
   'leaver_after_a_loss',
   'link_full_resend_queue',
   'link_no_back_off',

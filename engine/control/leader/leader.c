@@ -97,9 +97,11 @@ static void grant(struct membership *m, uint16_t slot, uint64_t serial)
         (void)packet_send(m, peer, WIRE_FRAME_GRANT, &out, bytes);
 }
 
-/* Grants the requests that a majority's answer to a later round of Raft's heartbeats allows. */
+/* Grants the requests that a majority's answer to a later round of Raft's heartbeats allows.
+ * Calls may be waiting for a member that has no lease, so its round begins at once. */
 static void grant_leases(struct membership *m)
 {
+    bool is_awaited = false;
     uint64_t sent_ns;
     uint64_t confirmed = raft_round_confirmed(m->consensus.raft, &sent_ns);
     for (uint16_t i = 0; i < m->state.slots; i++) {
@@ -112,7 +114,11 @@ static void grant_leases(struct membership *m)
         uint64_t serial = lease_book_grant(&m->leader.leases, i, confirmed, up);
         if (serial != 0)
             grant(m, i, serial);
+        is_awaited |= stays && m->leader.leases.holder[i].round >= confirmed &&
+                      lease_book_ended(&m->leader.leases, i);
     }
+    if (is_awaited && confirmed == raft_round(m->consensus.raft))
+        (void)consensus_event(m, &(struct raft_event){.kind = RAFT_EVENT_ROUND});
 }
 
 /* ---- members come ---- */
