@@ -35,7 +35,9 @@ static inline uint64_t rto(
         return path->rto_ns;
     /* A redirection counts as one try. The initial timeout is too long to be doubled for that. */
     const uint32_t tries = request->tries - (request->tries != 0 && path->srtt_ns == 0);
-    const uint32_t doublings = tries > path->backoff ? tries : path->backoff;
+    /* A head that keeps refusing a session does answer, but no round trip ends the back-off. */
+    const bool is_refused = request->opening && core->sessions[request->partition].hint != 0;
+    const uint32_t doublings = tries > path->backoff || is_refused ? tries : path->backoff;
     uint64_t ns = path->rto_ns << (doublings < BACKOFF_MAX ? doublings : BACKOFF_MAX);
     if (ns > core->config.rto_max_ns)
         ns = core->config.rto_max_ns;
@@ -179,7 +181,10 @@ static void timed_out(struct client_core *core, struct client_request *request)
     if (!client_is_silent(destination))
         destination->timeouts += timeout_weight(path_of(core, request));
     core->silent += !was && client_is_silent(destination);
-    if (client_is_silent(destination))
+    /* The timeout may still be doubled from an earlier call, and then three would take too long. */
+    if (client_is_silent(destination) ||
+        (path_of(core, request)->backoff != 0 &&
+            core->now_ns - request->sent_ns >= core->config.ring_poll_ns))
         client_ring_want(core);
     client_ring_suspect(core, request);
     if (client_timeout_shows_congestion(core, request))

@@ -5,6 +5,7 @@ bugs_groups = [
   'added_again_unheard',
   'anew_behind_withheld',
   'answer_shrinks',
+  'back_off_outlived_its_cause',
   'busy_chain_held_its_link',
   'chain_left_to_the_dead',
   'chain_left_while_another_is_down',
