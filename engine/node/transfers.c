@@ -9,7 +9,9 @@
 
 void worker_read_bandwidth(struct worker *worker)
 {
-    worker->vnodes.join_bandwidth = __atomic_load_n(&worker->shared->bandwidth, __ATOMIC_RELAXED);
+    const uint64_t bandwidth = __atomic_load_n(&worker->shared->bandwidth, __ATOMIC_RELAXED);
+    if (bandwidth != worker->vnodes.join_bandwidth)
+        vnode_join_set_bandwidth(&worker->vnodes, bandwidth);
 }
 
 void worker_report_transfer(struct worker *worker, uint32_t vnode)

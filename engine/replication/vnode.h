@@ -493,6 +493,8 @@ void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns);
 
 /* ---- joiner.c, join_source.c ---- frames between a tail and its joiner */
 
+/* Sets join_bandwidth. If that lifts the limit, joiners stop waiting for it. */
+void vnode_join_set_bandwidth(struct vnode_set *set, uint64_t bandwidth);
 enum chain_result vnode_join_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_ask *ask);
 enum chain_result vnode_join_agreed(

@@ -327,6 +327,30 @@ static void auto_needs_level_4(void **unused)
     world_destroy(scene.world);
 }
 
+static bool has_sent_more(struct world *world, void *before)
+{
+    return sent(&(struct scene){.world = world}) > *(uint64_t *)before;
+}
+
+/* Without a limit, writers wait for the joiner. So it must not wait for the old limit any more. */
+static void a_joiner_goes_on_at_once_when_the_limit_is_lifted(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
+    limit_bandwidth(&scene, WIRE_TRANSFERS_BANDWIDTH_MIN);
+    add_fourth(&scene);
+    uint64_t before = sent(&scene);
+    assert_true(world_run_until(scene.world, has_sent_more, &before, 200 * MS));
+    limit_bandwidth(&scene, WIRE_TRANSFERS_DEFAULT);
+    const struct vnode_set *set = &world_node(scene.world, 4)->worker[0]->vnodes;
+    assert_int_equal(set->join_bandwidth, TRANSFER_BANDWIDTH_ANY);
+    unsigned fetches = 0;
+    for (const struct vnode_fetch *fetch = set->fetch; fetch < set->fetch + VNODE_FETCHES; fetch++)
+        fetches += fetch->vnode != VNODE_NONE && fetch->bytes < WIRE_TRANSFERS_BANDWIDTH_MIN / 2;
+    assert_int_equal(fetches, 0); /* each has more than the limit allowed for all of them */
+    end(&scene);
+}
+
 TEST_GROUP(transfers)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +363,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(with_auto_the_limit_follows_a_nodes_workers),
         cmocka_unit_test(a_source_at_its_limit_holds_back_no_other),
         cmocka_unit_test(auto_needs_level_4),
+        cmocka_unit_test(a_joiner_goes_on_at_once_when_the_limit_is_lifted),
     };
     return GROUP_RUN(tests);
 }

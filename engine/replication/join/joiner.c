@@ -502,6 +502,17 @@ static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
         join_at(set, fetch->vnode, next_ns);
 }
 
+/* Without a limit, a tail makes writers wait for its joiner (rule 7b). */
+void vnode_join_set_bandwidth(struct vnode_set *set, uint64_t bandwidth)
+{
+    set->join_bandwidth = bandwidth;
+    if (bandwidth != TRANSFER_BANDWIDTH_ANY)
+        return;
+    for (struct vnode_fetch *fetch = set->fetch; fetch < set->fetch + VNODE_FETCHES; fetch++)
+        if (fetch->vnode != VNODE_NONE && fetch->asked_ns == 0)
+            join_at(set, fetch->vnode, set->chains.now_ns);
+}
+
 /* Call it when all pieces are restored. */
 static void fetch_finish(struct vnode_set *set, struct vnode_fetch *fetch)
 {
