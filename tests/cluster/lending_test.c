@@ -670,7 +670,7 @@ static struct world *world_with_uneven_bucket(uint32_t partitions)
 static void a_large_partition_of_a_bucket_avoids_a_small_node(void **state)
 {
     (void)state;
-    struct world *world = world_with_uneven_bucket(12);
+    struct world *world = world_with_uneven_bucket(11);
     const uint32_t large = world_newest(world)->class[1].first;
     world_kill(world, 3);
     world->config.class.kv_blocks = 23; /* for each of its 49 slots */
@@ -683,6 +683,24 @@ static void a_large_partition_of_a_bucket_avoids_a_small_node(void **state)
     assert_true(state_position(world_newest(world), large, 2) < 0);
     world_run(world, 500 * MS);
     assert_int_equal(world_newest(world)->epoch, epoch);
+    world_destroy(world);
+}
+
+static void a_chain_that_begins_again_waits_for_a_lower_quota_at_level_0(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 18 };
+    struct hand hand;
+    struct world *world = new_world(
+        (struct world_config){.nodes = 3, .partitions = PARTITIONS, .replicas = 1, .older = 7});
+    unsigned gone = world_ring(world)->member[head_of(world, 0)].id;
+    world_kill(world, gone);
+    world_run(world, 100 * MS);
+    tale_operate(world,
+        &(struct wire_admin){.verb = WIRE_VERB_RESET, .last = PARTITIONS - 1, .epoch = UINT64_MAX});
+    assert_false(world_run_until(world, has_promised_too_much, &gone, 500 * MS));
+    for (uint32_t p = 0; p < PARTITIONS; p++)
+        assert_int_equal(fill(&hand, world, p, 2), 2 * VALUE_BLOCKS);
     world_destroy(world);
 }
 
@@ -709,6 +727,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
         cmocka_unit_test(a_new_leader_admits_a_bucket_only_once_it_knows_the_use),
         cmocka_unit_test(a_small_bucket_fits_beside_a_borrower),
+        cmocka_unit_test(a_chain_that_begins_again_waits_for_a_lower_quota_at_level_0),
     };
     return GROUP_RUN(tests);
 }

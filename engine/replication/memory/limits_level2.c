@@ -195,7 +195,7 @@ static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
         const uint64_t ring = limits_of_ring(set, vnode), logged = limits_in_log(set, vnode);
         gets = logged > ring ? logged : ring;
     }
-    if (vnode_limits_follow_use(set, vnode) ||
+    if (vnode_limits_follow_use(set, vnode) || state->awaits_room ||
         (state->join != VNODE_JOIN_NONE && vnode_has_undivided_quota(set, vnode))) {
         const uint64_t used =
             vnode_limits_used(set, vnode); /* it may have outgrown a lower quota */
@@ -276,8 +276,6 @@ bool level2_admit_new(struct vnode_set *set, uint64_t blocks)
 bool level2_admit_empty(struct vnode_set *set, uint32_t place)
 {
     const uint64_t first = set->first_blocks[0], ring = ring_quota(set->ring, place);
-    if (set->ring->level < LEVEL_OWN_QUOTAS)
-        return true;
     return level2_admit_new(set, first > ring ? first : ring);
 }
 
