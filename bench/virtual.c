@@ -96,12 +96,7 @@ static void stand_still(void *context, unsigned id)
 
 static void stepped(void *context, unsigned id, unsigned worker)
 {
-    static uint64_t mail[1 + NODES];
-    if (mail[id] != node_control_mail(world_node(world, id), worker)) { /* the host wakes control */
-        mail[id] = node_control_mail(world_node(world, id), worker);
-        world->node[id].control_ns = world_now_ns(world);
-        world_due(world, id);
-    }
+    (void)worker;
     run.busy_ns += run.step_ns;
     run.owed_ns[id] += run.step_ns;
     /* A pause stops control too. If control is due it runs first, or a busy worker would starve it.

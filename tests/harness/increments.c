@@ -69,6 +69,9 @@ static void compare(struct increments *increments, const struct backup_reader *e
     const struct backup_reader *later, const char *fault)
 {
     const struct backup_moments *moments = &earlier->summary->moments;
+    const uint64_t now_ms =
+        later->summary->end.ended_ms +
+        (increments->day_ahead_ms != NULL ? (uint64_t)*increments->day_ahead_ms : 0);
     for (uint32_t i = 0; i < moments->count; i++) {
         const struct backup_moment *then = &moments->item[i];
         const struct backup_moment *now =
@@ -83,7 +86,7 @@ static void compare(struct increments *increments, const struct backup_reader *e
             if (item->version > then->version || earlier->summary->index[item->bucket] == 0)
                 continue;
             increments->compared++;
-            if (!is_in(item, &old, later->summary->end.ended_ms))
+            if (!is_in(item, &old, now_ms))
                 snprintf(increments->broken, sizeof increments->broken,
                     "a merged chain of backups %s: %s, version %" PRIu64 ", in partition %u.%u",
                     fault, stored_key_text((struct torc_bytes){item->bytes, item->key_bytes}, text),

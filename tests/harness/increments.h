@@ -20,8 +20,10 @@ struct increments {
     struct program_backup file[INCREMENTS_MAX]; /* the last one is the next parent */
     uint32_t files;
     struct backup_head head; /* of that one */
-    uint64_t compared;       /* items, so far */
-    char broken[1024];       /* what did not hold; "": all did */
+    /* The most that a node's time of day was ahead of the program's so far; NULL: none was. */
+    const int64_t *day_ahead_ms;
+    uint64_t compared; /* items, so far */
+    char broken[1024]; /* what did not hold; "": all did */
 };
 
 /* As program_back_up, but makes an increment if there is a parent for it. That file can be read

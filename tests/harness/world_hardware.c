@@ -87,11 +87,14 @@ static uint32_t change(struct world *world, unsigned id, bool is_first)
     const uint32_t workers = is_first ? before : 1 + prng_below(&prng, world->config.workers);
     if (node->has_run && prng_below(&prng, 2) == 0)
         return node->quotas;
+    const uint64_t log_bytes = node->config.log_bytes;
     node->config.log_bytes = draw_log_bytes(&world->config, &prng);
     node_config_defaults(&node->config);
     /* One worker may inherit the vnodes of all that are gone. */
     const uint32_t gone = workers < before ? before - workers : 0;
     const uint32_t least = node->has_run && world->logs ? node->quotas * (1 + gone) : 0;
+    if (node->config.log_bytes < log_bytes * (1 + gone))
+        node->former_log_bytes = log_bytes * (1 + gone);
     if (least > QUOTAS_MAX)
         return node->quotas;
     world_workers(world, id, workers);
@@ -122,6 +125,7 @@ void world_equip(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
     const bool is_first = node->memory_bytes == 0;
+    node->former_log_bytes = 0;
     const uint32_t least = world->config.unequal ? change(world, id, is_first) : node->quotas;
     const bool shrinks = world->config.memory_shrinks && (node->incarnation >> 8) % 2 == 0;
     if (world->config.memory != 0)
@@ -133,6 +137,11 @@ void world_equip(struct world *world, unsigned id)
 
 void world_give_memory_back(struct world *world, struct world_node *node)
 {
+    if (node->former_log_bytes != 0)
+        node->config.log_bytes = node->former_log_bytes;
+    node->former_log_bytes = 0;
+    if (node->former_quotas == 0)
+        return;
     if (world->config.memory != 0)
         draw_memory(world, node, node->former_quotas);
     else

@@ -64,7 +64,9 @@ struct world_node {
     int64_t day_ahead_ms; /* its time of day is the world's and so much */
     /* its disk, and the log of Raft on it */
     struct torc_disk *disk;
-    uint32_t quotas;        /* that each worker has memory for */
+    uint32_t quotas; /* that each worker has memory for */
+    uint64_t
+        former_log_bytes; /* that a worker needs for the logs it inherits, if it has less; else 0 */
     uint32_t former_quotas; /* that each worker had memory for, if it has less now; else 0 */
     bool has_run;           /* with this disk */
     uint64_t disk_bytes;    /* that it holds; 0: no limit */

@@ -70,7 +70,8 @@ void world_live_restore(struct world *world, struct world_node *node)
     }
     const int error = node_restore(node->node, stream);
     world->restore_error = error;
-    const bool lacks_memory = error == -TORC_ENOMEM && node->former_quotas != 0;
+    const bool lacks_memory =
+        error == -TORC_ENOMEM && (node->former_quotas | node->former_log_bytes) != 0;
     if (error != 0 && !world->restore_may_fail && !lacks_memory) {
         const struct recovery_fault *fault = &node_restore_report(node->node)->fault;
         (void)fprintf(stderr, "node %u, stream %u, segment %llu: %s\n", node->config.self,

@@ -68,9 +68,10 @@ static bool world_too_long(struct world *world, unsigned host, struct torc_addr 
         fprintf(stderr, "a packet of %u bytes is larger than the MTU\n", bytes);
         abort();
     }
-    const bool exceeds_path = mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu;
-    world->too_long += exceeds_path;
-    return bytes > world_packet_bytes(world) || exceeds_path;
+    const bool is_dropped =
+        bytes > world_packet_bytes(world) || (mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu);
+    world->too_long += is_dropped;
+    return is_dropped;
 }
 
 static void world_send_from(struct world *world, unsigned host, struct torc_addr from,
@@ -297,12 +298,11 @@ static inline uint64_t end_call(
     burst->now_ns = shown_ns;
     if (TORC_UNLIKELY(world->logs))
         world_live_complete(world, end);
-    const bool has_max_lag = world->config.max_lag_ns != 0;
-    const uint64_t mail = has_max_lag ? node_control_mail(end->node, end->worker) : 0;
+    const uint64_t mail = node_control_mail(end->node, end->worker);
     node_worker_step(end->node, end->worker, burst);
-    /* The host wakes control for every report. Without max_lag, the world lets them wait. */
+    /* The host wakes control for every report. */
     if (end->to_control->put != end->to_control->taken ||
-        (has_max_lag && mail != node_control_mail(end->node, end->worker)))
+        mail != node_control_mail(end->node, end->worker))
         world->mail |= (uint64_t)1 << (end->id - 1);
     uint64_t wake_ns = clock_reaches(home, now_ns, shown_ns, burst->wake_ns);
     if (TORC_LIKELY(!world->logs))

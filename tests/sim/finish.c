@@ -332,7 +332,8 @@ void run_finish(struct run *run)
     run_look(run);
     run_check_stuck(run);
     run_check_past(run);
-    run_check_state(run);
+    if (run->result.passed) /* else the ring may name workers that do not exist */
+        run_check_state(run);
     if (!run->options->no_checks)
         run_check_busy(run);
 }

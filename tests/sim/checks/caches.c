@@ -54,9 +54,11 @@ static bool proposes_only_without_caches(const struct cache_check *check, struct
     /* If its last command had no effect, the same decision would be to propose that again. */
     if (m->consensus.applied != check->applied)
         return false;
+    /* The leader reads its own use of memory when it hears that of the others. So this is input. */
+    const uint32_t fullest = m->capacity.fullest;
     drop_caches(m);
     HAPPENED(dropped_caches, 1);
-    return step_proposes(m);
+    return step_proposes(m) && m->capacity.fullest == fullest;
 }
 
 void caches_follow(struct run *run, unsigned id)

@@ -38,6 +38,9 @@ struct service_check {
     uint64_t too_long; /* packets that paths had dropped for their length at the last look */
     uint64_t *drop_ns; /* the looks at which that number had risen */
     size_t drops;
+    struct fault disk; /* the last fault of a disk that opened a pause, */
+    uint64_t disk_ns;  /* when it ends, */
+    uint64_t felt_by;  /* and the last incarnation that has waited for that disk */
 };
 
 static uint64_t max_of(uint64_t one, uint64_t other)
@@ -227,6 +230,11 @@ void service_note_fault(struct service_check *check, struct fault fault)
         check->closed_ns = max_of(check->closed_ns, now_ns + ns);
         over_ns = max_of(over_ns, now_ns + ns);
         HAPPENED(timed_failover, ns != 0);
+        if (fault.kind == FAULT_OF_DISK) {
+            check->disk = fault;
+            check->disk_ns = now_ns + fault.for_ns;
+            check->felt_by = 0;
+        }
     } else {
         open_outage(check);
     }
@@ -256,7 +264,8 @@ void service_note_bypassed(struct service_check *check, uint64_t since_ns)
 /* After all nodes have restarted, writes with an expiry also wait for clocks that agree. */
 static bool serves_again(const struct run *run)
 {
-    return serves_without(run, 0) && (run->plan.ends == 0 || clock_vote_is_settled(leader_of(run)));
+    const bool has_expiries = run->plan.ends != 0 || run->plan.logs;
+    return serves_without(run, 0) && (!has_expiries || clock_vote_is_settled(leader_of(run)));
 }
 
 static void note_long_packets(struct service_check *check)
@@ -268,6 +277,20 @@ static void note_long_packets(struct service_check *check)
     check->drop_ns = realloc(check->drop_ns, (check->drops + 1) * sizeof *check->drop_ns);
     TORC_ASSERT(check->drop_ns != NULL);
     check->drop_ns[check->drops++] = world_now_ns(world);
+}
+
+/* A process cannot know that its disk is sick until it waits for it, so the pause counts from then.
+ */
+static void follow_sick_disk(struct service_check *check)
+{
+    struct world *world = check->run->world;
+    const unsigned id = check->disk.node;
+    if (world_now_ns(world) >= check->disk_ns || world_node(world, id) == NULL ||
+        world_incarnation(world, id) == check->felt_by ||
+        lag_own_disk_ms(world_node(world, id)->control->membership) == 0)
+        return;
+    check->felt_by = world_incarnation(world, id);
+    open_window(check, world_now_ns(world) + pause_ns(check->run, check->disk));
 }
 
 /* True if an operator has drained so many healthy members that the data must go to a faulty one. */
@@ -299,6 +322,7 @@ void service_follow(struct service_check *check)
     note_long_packets(check);
     const bool has_fault = now_ns < faults_end_ns(check);
     if (!is_in_outage(check)) {
+        follow_sick_disk(check);
         if (has_fault && (EXCUSED(too_few_voters, planner_left_too_few(run->planner)) ||
                              EXCUSED(drained_onto_fault, is_drained_onto_fault(check))))
             open_outage(check);

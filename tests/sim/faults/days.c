@@ -39,9 +39,12 @@ int64_t days_most_ahead_ms(const struct days *days)
 
 static void set_clocks(struct days *days)
 {
-    for (unsigned id = 1; id <= days->plan->world.nodes; id++)
-        world_day_ahead(days->world, id,
-            common_ms(days) + (id == days->wrong ? days->wrong_ms : own_ms(days, id)));
+    for (unsigned id = 1; id <= days->plan->world.nodes; id++) {
+        const int64_t ahead_ms =
+            common_ms(days) + (id == days->wrong ? days->wrong_ms : own_ms(days, id));
+        world_day_ahead(days->world, id, ahead_ms);
+        days->furthest_ms = ahead_ms > days->furthest_ms ? ahead_ms : days->furthest_ms;
+    }
 }
 
 static int64_t draw_error_ms(struct days *days)

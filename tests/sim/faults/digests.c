@@ -180,18 +180,23 @@ static unsigned draw_crash(
                : tamper_member(world, digests->place, prng_below(prng, length));
 }
 
+static bool nobody_is_isolated(struct world *world, void *context)
+{
+    (void)context;
+    const struct state *state = world_newest(world);
+    for (uint16_t slot = 0; slot < state->slots; slot++)
+        if (state_is_isolated(&state->member[slot]))
+            return false;
+    return true;
+}
+
 /* True if no join is to come. Joins copy the tail, and may replace all right replicas before any
  * comparison. An isolated member causes joins when it returns. */
 static bool no_join_is_due(struct world *world, void *context)
 {
-    (void)context;
     const unsigned leader = world_leader(world);
-    const struct state *state = world_newest(world);
-    if (leader == 0 || !world_whole(world))
+    if (leader == 0 || !world_whole(world) || !nobody_is_isolated(world, context))
         return false;
-    for (uint16_t slot = 0; slot < state->slots; slot++)
-        if (state_is_isolated(&state->member[slot]))
-            return false;
     return leader_plan_is_done(world_node(world, leader)->control->membership);
 }
 
@@ -218,7 +223,10 @@ bool sim_digests_damage(struct sim_digests *digests, struct world *world, const 
         world_start(world, crashes);
         world_run(world, 100 * MS); /* until the others know that it is another incarnation */
     }
-    if (!world_run_until(world, is_repaired, &damage, PATIENCE_NS))
+    /* A node that has crashed often gets its chains only after up to 32 times data_away. */
+    if (!world_run_until(world, is_repaired, &damage, PATIENCE_NS) &&
+        (nobody_is_isolated(world, NULL) ||
+            !world_run_until(world, is_repaired, &damage, 32 * plan_data_away_ns(plan))))
         fail(digests, "a replica that differs was not repaired", digests->place, digests->victim);
     for (unsigned id = 1; id <= plan->world.nodes; id++)
         if (is_damaged(world, &damage, id))

@@ -334,12 +334,13 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
     world->far_ns =
         draw(&prng, 1, longest_ns < 100 * MS ? (uint32_t)(longest_ns / MS) : 100) * MS / 2;
     world->far_hosts = prng_next(&prng);
-    /* A partition commits one window per round trip along its chain, and the load must fit. */
-    const uint64_t used = plan->keys < world->partitions ? plan->keys : world->partitions;
-    const uint64_t in_flight =
-        2 * world->far_ns * (world->replicas - 1) * plan->calls_per_s / (used * 1000 * MS);
-    while (world->class.window < in_flight && world->class.window < 16)
+    /* The load must fit, even if all of it goes to one partition. That commits one window per round
+     * trip along its chain. Half of a worker's receive buffer is the credit of its links. */
+    const uint64_t per_trip = 1 + 2 * world->far_ns * plan->calls_per_s / (1000 * MS);
+    while (world->class.window < per_trip * (world->replicas - 1) && world->class.window < 16)
         world->class.window *= 2;
+    while (plan->tight && world->receive_packets / 2 / world->nodes < per_trip)
+        world->receive_packets *= 2;
 }
 
 /*

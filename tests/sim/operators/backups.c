@@ -157,6 +157,7 @@ static bool add_increment(
     struct backups *backups, struct torc_client *client, struct program_backup *file)
 {
     backups->job.memory_bytes = prng_below(&backups->prng, 4) == 0 ? 16384 : 0;
+    backups->increments.day_ahead_ms = &backups->run->days.furthest_ms;
     const bool is_written = increments_back_up(&backups->increments, client, &backups->job, file);
     backups->job.memory_bytes = 0;
     if (*backups->increments.broken != 0)
