@@ -28,6 +28,13 @@ static struct client_path *path_of(struct client_core *core, const struct client
     return &client_destination_of(core, request)->path[client_is_read(request)];
 }
 
+/* While a head refuses a session, no round trip is measured that would end the destination's
+ * back-off. So the requests for that session neither follow it nor add to it. */
+static bool backs_off_alone(const struct client_core *core, const struct client_request *request)
+{
+    return request->opening && core->sessions[request->partition].hint != 0;
+}
+
 static inline uint64_t rto(
     struct client_core *core, const struct client_request *request, const struct client_path *path)
 {
@@ -35,9 +42,8 @@ static inline uint64_t rto(
         return path->rto_ns;
     /* A redirection counts as one try. The initial timeout is too long to be doubled for that. */
     const uint32_t tries = request->tries - (request->tries != 0 && path->srtt_ns == 0);
-    /* A head that keeps refusing a session does answer, but no round trip ends the back-off. */
-    const bool is_refused = request->opening && core->sessions[request->partition].hint != 0;
-    const uint32_t doublings = tries > path->backoff || is_refused ? tries : path->backoff;
+    const uint32_t doublings =
+        tries > path->backoff || backs_off_alone(core, request) ? tries : path->backoff;
     uint64_t ns = path->rto_ns << (doublings < BACKOFF_MAX ? doublings : BACKOFF_MAX);
     if (ns > core->config.rto_max_ns)
         ns = core->config.rto_max_ns;
@@ -53,7 +59,8 @@ uint64_t client_rto(struct client_core *core, const struct client_request *reque
 static void back_off(struct client_core *core, const struct client_request *request)
 {
     struct client_path *path = path_of(core, request);
-    if (request->sent_ns < path->backed_ns || path->backoff == BACKOFF_MAX)
+    if (request->sent_ns < path->backed_ns || path->backoff == BACKOFF_MAX ||
+        backs_off_alone(core, request))
         return;
     path->backoff++;
     path->backed_ns = core->now_ns;

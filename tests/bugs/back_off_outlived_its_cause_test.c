@@ -67,11 +67,32 @@ static void a_refused_session_is_asked_for_without_back_off(void **state)
     fake_result_free(&result);
 }
 
+static void losses_between_refusals_do_not_add_up(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    struct fake_result result;
+    fake_start(fake);
+    put(fake, &result);
+    fake_run(fake, MS, 0);
+    for (unsigned i = 0; i < 6; i++) {
+        answer_last(fake, WIRE_OP_SESSION_OPEN, TORC_STATUS_SESSIONS_FULL);
+        fake_forget(fake);
+        fake_run(fake, 30 * MS, 0); /* one timeout */
+    }
+    fake_open_sessions(fake);
+    fake_run(fake, 30 * MS, 0);
+    assert_true(fake_count(fake, WIRE_OP_PUT) > 1);
+    fake_free(fake);
+    fake_result_free(&result);
+}
+
 TEST_GROUP(back_off_outlived_its_cause)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_long_timeout_fetches_the_ring),
         cmocka_unit_test(a_refused_session_is_asked_for_without_back_off),
+        cmocka_unit_test(losses_between_refusals_do_not_add_up),
     };
     return GROUP_RUN(tests);
 }
