@@ -20,7 +20,7 @@ foreach name, folder : manual_files
   manual_folders += get_option('datadir') / folder
 endforeach
 manual = custom_target('manual', output: manual_names, input: '../../docs/torc.yaml',
-  command: [import('python').find_installation('python3'), files('make.py'), '@OUTDIR@', '@INPUT@', manual_of],
+  command: [find_program('python3'), files('make.py'), '@OUTDIR@', '@INPUT@', manual_of],
   depend_files: files('completion.py', 'header.py', 'page.py', 'program.py', 'settings.py', '../../include/torc/table.h',
     'qualify_page.py', '../qualify/arguments.py'),
   install: true, install_dir: manual_folders)

@@ -11,7 +11,7 @@ status_json = static_library('torc_status_json', files('../../common/status_json
 status_json_dep = declare_dependency(link_with: status_json, dependencies: [jansson, engine_dep])
 
 http_page = custom_target('http_page', input: 'page.html', output: 'page.h',
-  command: [import('python').find_installation('python3'), files('embed.py'), '@INPUT@', 'http_page', '@OUTPUT@'])
+  command: [find_program('python3'), files('embed.py'), '@INPUT@', 'http_page', '@OUTPUT@'])
 http_pages = static_library('torc_pages', files('metrics.c', 'pages.c'), http_page,
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], dependencies: jansson, pic: true)
 module_map = meson.current_source_dir() / 'modules.map'
