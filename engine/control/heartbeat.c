@@ -194,7 +194,7 @@ static void report_held(struct membership *m, const struct peer *leader)
  * RARE_HEARTBEATS. */
 static bool kept_is_due(struct membership *m, const struct peer *leader)
 {
-    const uint64_t copies = stale_worker_facts(m), is_up = own_incarnation_is_up(m);
+    const uint64_t copies = stale_worker_facts(m), is_up = m->heartbeat.is_up;
     const uint64_t to = copies << 33 | is_up << 32 | (leader != NULL ? leader->id : own_id(m));
     if (copies == 0 && m->control->shared->kept == NULL && !divide_has_more_places(m) &&
         !divide_is_by_size(&m->state))
