@@ -187,7 +187,7 @@ void world_start(struct world *world, unsigned id)
         struct world_end *end = world_end(world, world_address(id, w));
         const struct shared *shared = world_meeting(world, id);
         end->node = w < shared->workers ? node->node : NULL;
-        end->to_control = w < shared->workers ? &shared->worker[w].to_control : NULL;
+        end->side = w < shared->workers ? &shared->worker[w] : NULL;
         end->wake_ns = world->now_ns;
     }
     world->mail &= ~((uint64_t)1 << (id - 1));

@@ -34,7 +34,7 @@ struct world_end {
     struct world_node *home;   /* of a worker; NULL: a client */
     bool has_no_key;           /* a client whose packets are never signed */
     struct node *node;
-    const struct mailbox *to_control;
+    const struct shared_worker *side;
     void (*step)(void *context, struct torc_burst *burst);
     void *context;
     uint64_t wake_ns; /* world time; set by end_wake */

@@ -298,11 +298,11 @@ static inline uint64_t end_call(
     burst->now_ns = shown_ns;
     if (TORC_UNLIKELY(world->logs))
         world_live_complete(world, end);
-    const uint64_t mail = node_control_mail(end->node, end->worker);
+    const struct shared_worker *side = end->side;
+    const uint64_t reports = side->reports;
     node_worker_step(end->node, end->worker, burst);
     /* The host wakes control for every report. */
-    if (end->to_control->put != end->to_control->taken ||
-        mail != node_control_mail(end->node, end->worker))
+    if (side->to_control.put != side->to_control.taken || side->reports != reports)
         world->mail |= (uint64_t)1 << (end->id - 1);
     uint64_t wake_ns = clock_reaches(home, now_ns, shown_ns, burst->wake_ns);
     if (TORC_LIKELY(!world->logs))
