@@ -62,7 +62,6 @@
     X(child_changes_worker)                                                                        \
     X(transfer_seeks_mtu)                                                                          \
     X(write_put_off)                                                                               \
-    X(window_regrows)                                                                              \
     X(frozen_scan_waits)                                                                           \
     X(memory_outgrown)                                                                             \
     X(damage_hides_move)                                                                           \

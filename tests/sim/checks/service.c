@@ -389,20 +389,6 @@ static bool met_narrow_path(const struct service_check *check, const struct hist
     return false;
 }
 
-/* After heavy loss, a client's congestion window needs many round trips to carry its load again. */
-static bool met_small_window(const struct service_check *check, const struct history_op *op)
-{
-    const struct world_config *world = &check->run->plan.world;
-    const uint64_t queue_ns = op->queued / CONGESTION_MIN * check->round_trip_ns;
-    if (world->far_ns == 0 || world->loss == 0 ||
-        op->end_ns > bound_of(check, op->start_ns, soon_ns(check, op) + queue_ns).end_ns)
-        return false;
-    for (const struct window *at = check->window; at < check->window + check->windows; at++)
-        if (at->is_outage && at->until_ns < op->end_ns && op->end_ns - at->until_ns < BACKLOG_NS)
-            return true;
-    return false;
-}
-
 /* True if a late call has waited for something other than a fault. */
 static bool is_excused(const struct service_check *check, const struct history_op *op)
 {
@@ -417,8 +403,6 @@ static bool is_excused(const struct service_check *check, const struct history_o
     const uint64_t from_ns = max_of(op->full_ns, op->start_ns);
     if (EXCUSED(waits_for_session,
             op->crowded || op->end_ns <= bound_of(check, from_ns, needs_ns).end_ns))
-        return true;
-    if (EXCUSED(window_regrows, met_small_window(check, op)))
         return true;
     const uint64_t put_off_ns = PUT_OFF_HEARTBEATS * plan_heartbeat_ns(&run->plan);
     return op->kind != HISTORY_GET && op->met_busy &&
