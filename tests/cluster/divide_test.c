@@ -267,8 +267,10 @@ static void the_division_waits_for_each_member_and_cannot_be_called_off(void **u
     struct world *world = divide_world((struct world_config){0});
     const unsigned late = follower(world, 1);
     divide_until_pause(world);
-    while (world_state(world, late)->division.phase != RING_DIVISION_MOVES)
+    for (unsigned us = 0; world_state(world, late)->division.phase != RING_DIVISION_MOVES; us++) {
+        assert_true(us < 100000);
         world_run(world, 1000);
+    }
     world_stall(world, late, 300 * MS); /* its worker does its part, but nobody reports that */
     divide_await_step(world, late, VNODE_DIVISION_MOVES);
     assert_int_equal(divide_ask(world, 0, 1).status, TORC_STATUS_OK);
