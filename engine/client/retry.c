@@ -188,7 +188,8 @@ static void timed_out(struct client_core *core, struct client_request *request)
     if (!client_is_silent(destination))
         destination->timeouts += timeout_weight(path_of(core, request));
     core->silent += !was && client_is_silent(destination);
-    /* The timeout may still be doubled from an earlier call, and then three would take too long. */
+    /* A destination counts as silent after three timeouts. If an earlier call has doubled them,
+     * that takes too long, so one long timeout is enough to fetch the ring. */
     if (client_is_silent(destination) ||
         (path_of(core, request)->backoff != 0 &&
             core->now_ns - request->sent_ns >= core->config.ring_poll_ns))

@@ -54,7 +54,8 @@ static bool proposes_only_without_caches(const struct cache_check *check, struct
     /* If its last command had no effect, the same decision would be to propose that again. */
     if (m->consensus.applied != check->applied)
         return false;
-    /* The leader reads its own use of memory when it hears that of the others. So this is input. */
+    /* Without its caches, the leader reads its own use of memory earlier than usual. If that has
+     * changed, a command follows from new input, and not from a stale cache. */
     const uint32_t fullest = m->capacity.fullest;
     drop_caches(m);
     HAPPENED(dropped_caches, 1);
