@@ -12,6 +12,22 @@
 #define PAUSE_MAX_NS     20000000u /* a few time slices of a core that a node has to share */
 #define TAIL_ROUND_TRIPS 3u        /* that a read may take if its node has to ask the tail */
 
+static uint64_t longer_round_trip_ns(const struct client_destination *destination)
+{
+    const uint64_t write_ns = destination->path[0].srtt_ns, read_ns = destination->path[1].srtt_ns;
+    return write_ns > read_ns ? write_ns : read_ns;
+}
+
+void client_window_grow(const struct client_core *core, struct client_destination *destination)
+{
+    struct congestion *congestion = &destination->congestion;
+    const uint32_t max = core->config.packet_window;
+    if (congestion->window < CONGESTION_SMALL)
+        congestion_recover(congestion, destination->shrunk_until_ns, core->now_ns,
+            longer_round_trip_ns(destination), max);
+    congestion_arrived(congestion, 1, max);
+}
+
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns)
 {
@@ -73,7 +89,7 @@ static bool may_have_longer_chain(const struct client_core *core, const struct c
  *
  * A delay that is too long for a pause counts, too. It suggests a deep queue, which retries would
  * only lengthen. But a sync may take that long, and a smaller window would put fewer writes into
- * each.
+ * each. The path's own round trip is no delay: between sites, it may be longer than any pause.
  */
 bool client_timeout_shows_congestion(
     const struct client_core *core, const struct client_request *request)
@@ -89,7 +105,8 @@ bool client_timeout_shows_congestion(
     const bool awaits_disks =
         !client_is_read(request) &&
         ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
-    if (!awaits_disks && core->now_ns - request->sent_ns >= PAUSE_MAX_NS)
+    if (!awaits_disks &&
+        core->now_ns - request->sent_ns >= (uint64_t)path->shortest_ns + PAUSE_MAX_NS)
         return true;
     if (chains_have_changed(core, request) || may_have_longer_chain(core, path, request))
         return false;
@@ -107,8 +124,7 @@ void client_marked(struct client_core *core, uint16_t worker)
         return;
     struct client_destination *destination =
         &core->destinations[core->member_destination[core->answering] + worker];
-    const uint64_t write_ns = destination->path[0].srtt_ns, read_ns = destination->path[1].srtt_ns;
-    client_congested(core, destination, CONGESTION_PROMPT, write_ns > read_ns ? write_ns : read_ns);
+    client_congested(core, destination, CONGESTION_PROMPT, longer_round_trip_ns(destination));
 }
 
 void client_mark_echoed(struct client_core *core, uint32_t partition)

@@ -313,6 +313,17 @@ static inline bool client_window_is_full(
 
 /* ---- congestion.c ---- */
 
+/* The slow path of client_packet_arrived. */
+void client_window_grow(const struct client_core *core, struct client_destination *destination);
+
+/* A packet or fragment to that destination, or from it, has arrived. */
+static inline void client_packet_arrived(
+    const struct client_core *core, struct client_destination *destination)
+{
+    if (TORC_UNLIKELY(destination->congestion.counting != 0))
+        client_window_grow(core, destination);
+}
+
 /* Shrinks the destination's window for a loss or a mark, and then ignores those for `lasts_ns`. */
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns);

@@ -106,7 +106,7 @@ static void arrived_in_flight(
     struct client_destination *destination = destination_of(core, large);
     struct client_path *path = &destination->path[client_is_read(&core->requests[large->request])];
     lands(core, large, 1);
-    congestion_arrived(&destination->congestion, 1, core->config.packet_window);
+    client_packet_arrived(core, destination);
     if (TORC_UNLIKELY(path->backoff != 0) && (sent_us & SENT_AGAIN) == 0 &&
         (micro(core->now_ns) | SENT) - sent_us < micro(path->rto_ns))
         path->backoff = 0;

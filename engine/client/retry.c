@@ -115,12 +115,15 @@ static inline void measure(struct client_core *core, struct client_path *path, u
     if (path->srtt_ns == 0) {
         path->srtt_ns = rtt_ns + 1;
         path->rttvar_ns = rtt_ns / 2;
+        path->shortest_ns = UINT32_MAX;
     } else {
         const uint64_t srtt = path->srtt_ns;
         const uint64_t off = rtt_ns > srtt ? rtt_ns - srtt : srtt - rtt_ns;
         path->rttvar_ns += off / 4 - path->rttvar_ns / 4;
         path->srtt_ns += rtt_ns / 8 - srtt / 8;
     }
+    if (TORC_UNLIKELY(rtt_ns < path->shortest_ns))
+        path->shortest_ns = (uint32_t)rtt_ns;
     const uint64_t max_ns = 2 * path->srtt_ns;
     uint64_t rto = path->srtt_ns + path->srtt_ns / 8 +
                    (4 * path->rttvar_ns < max_ns ? 4 * path->rttvar_ns : max_ns);
@@ -141,7 +144,7 @@ void client_answered(struct client_core *core, struct client_request *request, b
     if (heard)
         client_heard(core, destination);
     if (client_packet_release(core, request) && heard) {
-        congestion_arrived(&destination->congestion, 1, core->config.packet_window);
+        client_packet_arrived(core, destination);
         if (request->tries == 0)
             measure(core, &destination->path[read], core->now_ns - request->sent_ns);
     }

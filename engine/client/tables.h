@@ -123,10 +123,11 @@ struct client_session {
 struct client_path {
     uint64_t srtt_ns, rttvar_ns; /* 0: never measured */
     uint64_t rto_ns;
-    uint64_t backed_ns; /* when `backoff` grew last */
-    uint32_t backoff;   /* doublings of the timeout since the last measurement */
-    uint64_t rtt_ns;    /* as measured last, */
-    uint64_t heard_ns;  /* and when */
+    uint64_t backed_ns;   /* when `backoff` grew last */
+    uint32_t backoff;     /* doublings of the timeout since the last measurement */
+    uint32_t shortest_ns; /* of all round trips, up to UINT32_MAX */
+    uint64_t rtt_ns;      /* as measured last, */
+    uint64_t heard_ns;    /* and when */
 };
 
 /* One core of a member. */

@@ -4,6 +4,11 @@
 #define CONGESTION_ONE    65536u /* a packet, as `fraction` counts */
 #define CONGESTION_FASTER 16u    /* packets above the threshold that add one more per round trip */
 
+/* A small window that was halved is back after 22 round trips, and shrinks again if the path is
+ * still congested. On a short path, it must also last from one burst of a sender to the next. */
+#define CALM_ROUND_TRIPS 24u
+#define CALM_NS          250000000u
+
 static uint32_t at_most(uint32_t value, uint32_t max)
 {
     return value < max ? value : max;
@@ -32,6 +37,15 @@ void congestion_grow(struct congestion *congestion, uint32_t packets, uint32_t m
     congestion->fraction = (uint16_t)(sum % CONGESTION_ONE | 1);
     if (congestion->window >= at_most(CONGESTION_SMALL, max))
         congestion->counting = (uint16_t)(congestion->counting - packets);
+}
+
+void congestion_recover(struct congestion *congestion, uint64_t shrunk_ns, uint64_t now_ns,
+    uint64_t round_trip_ns, uint32_t max)
+{
+    TORC_ASSERT(congestion->window < CONGESTION_SMALL);
+    if (now_ns >= shrunk_ns + CALM_NS && now_ns >= shrunk_ns + CALM_ROUND_TRIPS * round_trip_ns)
+        congestion->threshold =
+            (uint16_t)at_least(congestion->threshold, at_most(CONGESTION_SMALL, max));
 }
 
 bool congestion_shrink(struct congestion *congestion, uint32_t used, enum congestion_sign sign)

@@ -7,6 +7,9 @@
  * packet per round trip, and faster the further it is above the size that it shrank to. A new
  * window doubles per round trip until it first shrinks. Only a window that was full grows beyond
  * CONGESTION_SMALL, so an idle sender saves up no burst, and most senders never compute anything.
+ *
+ * A small window grows slowly, and that of an idle sender not at all. So it doubles again once the
+ * congestion has ended, or a spell of loss would still slow down a failover hours later.
  */
 #ifndef LINK_CONGESTION_H
 #define LINK_CONGESTION_H
@@ -53,6 +56,13 @@ static inline void congestion_arrived(struct congestion *congestion, uint32_t pa
     if (TORC_UNLIKELY(congestion->counting != 0))
         congestion_grow(congestion, packets, max);
 }
+
+/*
+ * Call it before congestion_arrived while the window is below CONGESTION_SMALL. If the window has
+ * not shrunk for long after `shrunk_ns`, this lets it double up to that size, or up to `max`.
+ */
+void congestion_recover(struct congestion *congestion, uint64_t shrunk_ns, uint64_t now_ns,
+    uint64_t round_trip_ns, uint32_t max);
 
 /*
  * Shrinks the window, to CONGESTION_MIN at least. `used` is how many packets the sender had in

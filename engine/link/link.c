@@ -157,22 +157,23 @@ void link_datagram_sent(struct link *link, uint64_t now_ns)
 /* ---- congestion ---- */
 
 /* Shrinks the window for a packet that was lost or marked, once per round trip. True if it did. */
-static bool link_congested(
-    struct link *link, uint64_t number, uint32_t in_flight, struct counters *counters)
+static bool link_congested(struct link *link, uint64_t number, uint32_t in_flight, uint64_t now_ns,
+    struct counters *counters)
 {
     if (number < link->shrunk_before ||
         !congestion_shrink(&link->congestion, in_flight, CONGESTION_PROMPT))
         return false;
+    link->shrunk_ns = now_ns;
     link->shrunk_before = link->next_number;
     COUNT(counters->links_congested);
     return true;
 }
 
-static void link_congested_by_loss(
-    struct link *link, uint64_t number, uint32_t in_flight, struct counters *counters)
+static void link_congested_by_loss(struct link *link, uint64_t number, uint32_t in_flight,
+    uint64_t now_ns, struct counters *counters)
 {
     const struct congestion before = link->congestion;
-    if (link_congested(link, number, in_flight, counters)) {
+    if (link_congested(link, number, in_flight, now_ns, counters)) {
         link->undone = before;
         link->doubted_first = link->doubted_last = number;
     } else if (number < link->shrunk_before) {
@@ -239,10 +240,10 @@ static void link_queue_resend(struct link *link, const struct link_frame *frame)
 
 /* Declares a packet lost, one of `in_flight`. Its frames are to be sent again, in a packet with a
  * new number. */
-static void link_lose(
-    struct link *link, struct link_sent *sent, uint32_t in_flight, struct counters *counters)
+static void link_lose(struct link *link, struct link_sent *sent, uint32_t in_flight,
+    uint64_t now_ns, struct counters *counters)
 {
-    link_congested_by_loss(link, sent->number, in_flight, counters);
+    link_congested_by_loss(link, sent->number, in_flight, now_ns, counters);
     for (uint32_t i = 0; i < sent->frames; i++)
         link_queue_resend(link, &link->frames[(sent->frames_at + i) & (LINK_FRAMES - 1)]);
     COUNT(counters->links_lost_packets);
@@ -371,11 +372,12 @@ static void link_raise_credit_after_timeout(struct link *link, const struct wire
 }
 
 /* Declares the packets lost that are LINK_REORDER or more below one that has arrived. */
-static void link_lose_overtaken(struct link *link, uint32_t in_flight, struct counters *counters)
+static void link_lose_overtaken(
+    struct link *link, uint32_t in_flight, uint64_t now_ns, struct counters *counters)
 {
     link_advance_oldest(link);
     while (link->in_flight > 0 && link->oldest + LINK_REORDER <= link->largest_acked) {
-        link_lose(link, link_sent_at(link, link->oldest), in_flight, counters);
+        link_lose(link, link_sent_at(link, link->oldest), in_flight, now_ns, counters);
         link_advance_oldest(link);
     }
 }
@@ -424,6 +426,9 @@ void link_acknowledged(
     const bool any_arrived = link->in_flight < in_flight;
     if (any_arrived) {
         link->backoff = link->credit_after_timeout = 0;
+        if (TORC_UNLIKELY(link->congestion.window < CONGESTION_SMALL))
+            congestion_recover(
+                &link->congestion, link->shrunk_ns, now_ns, link->srtt_ns, LINK_WINDOW);
         congestion_arrived(&link->congestion, in_flight - link->in_flight, LINK_WINDOW);
     } else {
         link_raise_credit_after_timeout(link, ack);
@@ -436,14 +441,14 @@ void link_acknowledged(
         link->largest_acked = ack->largest;
     if (TORC_UNLIKELY(ack->credit == WIRE_CREDIT_MARKED)) {
         link->doubted_first = 0; /* whatever arrives yet, the path is congested */
-        (void)link_congested(link, ack->largest, in_flight, counters);
+        (void)link_congested(link, ack->largest, in_flight, now_ns, counters);
     } else if (newest) {
         link->credit_now = ack->credit < LINK_WINDOW ? (uint32_t)ack->credit : LINK_WINDOW;
     }
     /* A peer that withholds every packet still counts the numbers of lone acknowledgements. Only
      * the timer repeats its packets, since the timer backs off. */
     if (any_arrived)
-        link_lose_overtaken(link, in_flight, counters);
+        link_lose_overtaken(link, in_flight, now_ns, counters);
     link_restart_timer(link);
 }
 
@@ -460,7 +465,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
         struct link_sent *sent = link_sent_at(link, number);
         if (sent->number != number || sent->sent_ns + link->rto_ns > now_ns)
             continue;
-        link_lose(link, sent, in_flight, counters);
+        link_lose(link, sent, in_flight, now_ns, counters);
     }
     link_restart_timer(link);
 }

@@ -167,6 +167,7 @@ struct link {
     uint64_t commits_ns;   /* the owner's: commit indexes get no packet of their own before */
 
     /* the last time that the congestion window shrank */
+    uint64_t shrunk_ns;
     uint64_t shrunk_before; /* the loss of an earlier packet than this does not shrink it again */
     uint64_t doubted_first, doubted_last; /* packets that counted as lost then; first 0: none */
     struct congestion undone;             /* the window if they all arrive */

@@ -98,6 +98,7 @@ bugs_groups = [
   'vote_taken_from_the_last',
   'votes_split_again',
   'waits_for_its_disk',
+  'window_stays_small',
   'withheld_packets_in_a_loop',
   'withholding_taken_for_a_pause',
   'writes_sent_on_twice',

@@ -216,6 +216,7 @@ static void remember_paths(struct client_core *core, const struct ring *old, con
                 continue;
             memcpy(to->path, from->path, sizeof to->path);
             to->congestion = from->congestion;
+            to->shrunk_until_ns = from->shrunk_until_ns;
             to->timeouts = from->timeouts;
             core->silent += client_is_silent(to);
         }
