@@ -73,6 +73,7 @@ JOBS = {
         "tests/jobs/check.py",
         "tests/mutants/run --check",
         "tests/jobs/options.py",
+        "tests/jobs/tidy_test.py",
         "tools/site --build build-test",
         "tools/lint --build build-asan tidy"], (MAIN, SANITIZED)),
     "sanitize": Job("unit and cluster tests with AddressSanitizer and UBSan; seconds of fuzzing", "test", [

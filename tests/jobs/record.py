@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Keeps the results of tests in build-results/TREE, with one file for each step of a job.
+"""Keeps the results of tests in ~/.cache/torc/results/TREE, with one file for each step of a job.
 
 TREE is git's hash of the sources as they are on disk, with all uncommitted changes. In a clean
 checkout it equals `git rev-parse HEAD^{tree}`. So a result never counts for other sources than
-those that were tested.
+those that were tested, and it counts in every clone that has them.
 """
 import contextlib
 import json
@@ -17,6 +17,7 @@ from pathlib import Path
 Result = tuple[str, str]  # passed, failed, skipped or missing, and why
 Results = dict[str, Result]  # of one step, by the names of its tests
 MISSING = "missing", ""
+RESULTS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "torc/results"
 
 
 def tree_hash(root: Path) -> str | None:
@@ -48,7 +49,7 @@ class Record:
         return f"tree {self.tree}"
 
     def path(self, title: str) -> Path:
-        return self.root / f"build-results/{self.tree}" / (re.sub(r"\W+", "-", title) + ".json")
+        return RESULTS / str(self.tree) / (re.sub(r"\W+", "-", title) + ".json")
 
     def read(self, title: str) -> Results:
         """A file that a crash has cut short counts as no result."""

@@ -2,8 +2,8 @@
 """Installs what is missing, builds, and runs jobs of tests. Without options: the job main.
 The last line says how many tests passed and failed.
 
-Each result is recorded in build-results, under the hash of the source tree. So --all can be
-interrupted and started again: it runs only what has not passed on this tree yet.
+Each result is recorded in ~/.cache/torc/results, under the hash of the source tree. So --all can
+be interrupted and started again: it runs only what has not passed on this tree yet.
 """
 import argparse
 import collections

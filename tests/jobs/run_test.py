@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """tools/test --all resumes, and says what is missing. It runs here in a small project with three tests."""
+import os
 import shutil
 import subprocess
 import sys
@@ -60,6 +61,7 @@ def check(root: Path) -> None:
     # A commit of the same files has the same tree.
     tree = subprocess.check_output("git init -q && git add -A && git write-tree", shell=True, cwd=root, text=True)
     expect(root, "--report", 0, "", f"tree {tree}")
+    expect(shutil.copytree(root, root.with_name("clone")), "--all", 0, "", "4 passed, 0 failed")
 
     # A job that is asked for by name runs again, and its failure replaces the earlier success.
     lint.write_text("exit 1")
@@ -77,5 +79,6 @@ if not shutil.which("git"):
     print("results are recorded only where git is installed")
     sys.exit(77)
 with tempfile.TemporaryDirectory() as folder:
-    create(Path(folder))
-    check(Path(folder))
+    os.environ["XDG_CACHE_HOME"] = folder
+    create(Path(folder, "project"))
+    check(Path(folder, "project"))
