@@ -110,20 +110,21 @@ static inline void measure(struct client_core *core, struct client_path *path, u
 {
     if (TORC_LIKELY(path->rtt_ns == rtt_ns && path->heard_ns == core->now_ns && path->backoff == 0))
         return; /* requests that share both packets measure one round trip */
+    /* A refusal by the head, or a chain that was shorter, must not count for ever. So the shortest
+     * round trip rises by 8 ms per second. Beyond 4 s it wraps, which only makes it shorter. */
+    const uint64_t aged_ns = path->shortest_ns + (core->now_ns - path->heard_ns) / 128;
+    path->shortest_ns = (uint32_t)(rtt_ns < aged_ns ? rtt_ns : aged_ns);
     path->rtt_ns = rtt_ns;
     path->heard_ns = core->now_ns;
     if (path->srtt_ns == 0) {
         path->srtt_ns = rtt_ns + 1;
         path->rttvar_ns = rtt_ns / 2;
-        path->shortest_ns = UINT32_MAX;
     } else {
         const uint64_t srtt = path->srtt_ns;
         const uint64_t off = rtt_ns > srtt ? rtt_ns - srtt : srtt - rtt_ns;
         path->rttvar_ns += off / 4 - path->rttvar_ns / 4;
         path->srtt_ns += rtt_ns / 8 - srtt / 8;
     }
-    if (TORC_UNLIKELY(rtt_ns < path->shortest_ns))
-        path->shortest_ns = (uint32_t)rtt_ns;
     const uint64_t max_ns = 2 * path->srtt_ns;
     uint64_t rto = path->srtt_ns + path->srtt_ns / 8 +
                    (4 * path->rttvar_ns < max_ns ? 4 * path->rttvar_ns : max_ns);

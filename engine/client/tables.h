@@ -125,8 +125,8 @@ struct client_path {
     uint64_t rto_ns;
     uint64_t backed_ns;   /* when `backoff` grew last */
     uint32_t backoff;     /* doublings of the timeout since the last measurement */
-    uint32_t shortest_ns; /* of all round trips, up to UINT32_MAX */
-    uint64_t rtt_ns;      /* as measured last, */
+    uint32_t shortest_ns; /* of the recent round trips */
+    uint64_t rtt_ns;      /* the round trip that was measured last, */
     uint64_t heard_ns;    /* and when */
 };
 

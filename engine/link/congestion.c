@@ -4,8 +4,9 @@
 #define CONGESTION_ONE    65536u /* a packet, as `fraction` counts */
 #define CONGESTION_FASTER 16u    /* packets above the threshold that add one more per round trip */
 
-/* A small window that was halved is back after 22 round trips, and shrinks again if the path is
- * still congested. On a short path, it must also last from one burst of a sender to the next. */
+/* Congestion has ended if a window has not shrunk for both of these times. A full, small window
+ * that was halved is back after 22 round trips, and would then shrink again. On a short path, that
+ * is less than the gap between two bursts of a sender. */
 #define CALM_ROUND_TRIPS 24u
 #define CALM_NS          250000000u
 
@@ -39,13 +40,16 @@ void congestion_grow(struct congestion *congestion, uint32_t packets, uint32_t m
         congestion->counting = (uint16_t)(congestion->counting - packets);
 }
 
-void congestion_recover(struct congestion *congestion, uint64_t shrunk_ns, uint64_t now_ns,
+void congestion_recover(struct congestion *congestion, uint64_t calm_since_ns, uint64_t now_ns,
     uint64_t round_trip_ns, uint32_t max)
 {
     TORC_ASSERT(congestion->window < CONGESTION_SMALL);
-    if (now_ns >= shrunk_ns + CALM_NS && now_ns >= shrunk_ns + CALM_ROUND_TRIPS * round_trip_ns)
-        congestion->threshold =
-            (uint16_t)at_least(congestion->threshold, at_most(CONGESTION_SMALL, max));
+    const uint32_t size = at_most(CONGESTION_SMALL, max);
+    if (congestion->window >= size || now_ns < calm_since_ns + CALM_NS ||
+        now_ns < calm_since_ns + CALM_ROUND_TRIPS * round_trip_ns)
+        return;
+    congestion->threshold = (uint16_t)at_least(congestion->threshold, size);
+    congestion->counting = (uint16_t)at_least(congestion->counting, size - congestion->window);
 }
 
 bool congestion_shrink(struct congestion *congestion, uint32_t used, enum congestion_sign sign)

@@ -8,8 +8,9 @@
  * window doubles per round trip until it first shrinks. Only a window that was full grows beyond
  * CONGESTION_SMALL, so an idle sender saves up no burst, and most senders never compute anything.
  *
- * A small window grows slowly, and that of an idle sender not at all. So it doubles again once the
- * congestion has ended, or a spell of loss would still slow down a failover hours later.
+ * A small window grows slowly, and that of an idle sender not at all. A spell of loss could thus
+ * slow down a failover hours later. So links and clients let a small window double again once the
+ * congestion has ended.
  */
 #ifndef LINK_CONGESTION_H
 #define LINK_CONGESTION_H
@@ -58,10 +59,11 @@ static inline void congestion_arrived(struct congestion *congestion, uint32_t pa
 }
 
 /*
- * Call it before congestion_arrived while the window is below CONGESTION_SMALL. If the window has
- * not shrunk for long after `shrunk_ns`, this lets it double up to that size, or up to `max`.
+ * Call it before congestion_arrived while the window is below CONGESTION_SMALL. `calm_since_ns` is
+ * the end of the last congestion. If that was long ago, each arrival from now on adds a packet to
+ * the window, until it has reached that size or `max`.
  */
-void congestion_recover(struct congestion *congestion, uint64_t shrunk_ns, uint64_t now_ns,
+void congestion_recover(struct congestion *congestion, uint64_t calm_since_ns, uint64_t now_ns,
     uint64_t round_trip_ns, uint32_t max);
 
 /*

@@ -156,6 +156,23 @@ static void the_path_is_the_shortest_recent_round_trip(void **state)
     free(fixture.memory);
 }
 
+static void light_traffic_restores_a_small_window_after_a_calm(void **state)
+{
+    (void)state;
+    struct link_fixture fixture;
+    fixture_link(&fixture, LINK_WINDOW);
+    for (unsigned i = 0; i < 20; i++) {
+        acknowledge(&fixture, fixture_send(&fixture, 1), WIRE_CREDIT_MARKED);
+        fixture.now_ns += 200000000; /* too short for a calm */
+    }
+    assert_int_equal(fixture.link->congestion.window, CONGESTION_MIN);
+    fixture.now_ns += 100000000;
+    for (unsigned i = 0; i < CONGESTION_SMALL; i++)
+        fixture_ack(&fixture, fixture_send(&fixture, 1), 0, 0);
+    assert_int_equal(fill(&fixture), CONGESTION_SMALL);
+    free(fixture.memory);
+}
+
 TEST_GROUP(link_congestion)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +183,7 @@ TEST_GROUP(link_congestion)
         cmocka_unit_test(one_packet_that_is_really_lost_keeps_the_window_small),
         cmocka_unit_test(a_mark_is_reported_at_once_and_once),
         cmocka_unit_test(the_path_is_the_shortest_recent_round_trip),
+        cmocka_unit_test(light_traffic_restores_a_small_window_after_a_calm),
     };
     return GROUP_RUN(tests);
 }
