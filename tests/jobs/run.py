@@ -92,6 +92,7 @@ class Report:
     def __init__(self, jobs: dict[str, Job], resumes: bool) -> None:
         self.begun = time.monotonic()
         self.record = Record(builds.ROOT)
+        self.resumes = resumes
         self.seconds: dict[str, float] = {}
         titles = [f"{name}: {step}" for name, job in jobs.items() for step in job.steps]
         self.results = {title: self.record.read(title) if resumes else {"": MISSING} for title in titles}
@@ -100,6 +101,8 @@ class Report:
         return collections.Counter(outcome for title in titles for outcome, _ in self.results[title].values())
 
     def run(self, name: str, job: Job) -> None:
+        if self.resumes:  # another clone may have run this job since the start
+            self.results.update({f"{name}: {step}": self.record.read(f"{name}: {step}") for step in job.steps})
         steps = {title: step for step in job.steps if set(self.count(title := f"{name}: {step}")) != {"passed"}}
         if steps and subprocess.call(["tools/deps", *job.packages.split()]) != 0:
             self.results[next(iter(steps))][""] = "failed", "its packages could not be installed"

@@ -15,6 +15,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -35,8 +36,9 @@ def files_read_by(unit: Unit) -> list[Path]:
 
 class Checker:
     def __init__(self, commands: Path, options: list[str]) -> None:
-        self.command = ["clang-tidy", "--quiet", "-p", str(commands.parent), *options]
-        self.version = subprocess.check_output(["clang-tidy", "--version"])
+        program = shutil.which("clang-tidy") or sys.exit("tidy: install clang-tidy: tools/deps test")
+        self.command = [program, "--quiet", "-p", str(commands.parent), *options]
+        self.version = hashlib.sha256(Path(program).read_bytes() + Path(__file__).read_bytes()).digest()
         self.options = options
         self.units: dict[Path, list[Unit]] = collections.defaultdict(list)
         for unit in json.loads(commands.read_text(encoding="utf-8")):
