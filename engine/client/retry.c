@@ -111,9 +111,9 @@ static inline void measure(struct client_core *core, struct client_path *path, u
     if (TORC_LIKELY(path->rtt_ns == rtt_ns && path->heard_ns == core->now_ns && path->backoff == 0))
         return; /* requests that share both packets measure one round trip */
     /* A refusal by the head, or a chain that was shorter, must not count for ever. So the shortest
-     * round trip rises by 8 ms per second. Beyond 4 s it wraps, which only makes it shorter. */
-    const uint64_t aged_ns = path->shortest_ns + (core->now_ns - path->heard_ns) / 128;
-    path->shortest_ns = (uint32_t)(rtt_ns < aged_ns ? rtt_ns : aged_ns);
+     * round trip rises by 1 ms per second. Beyond 4 s it wraps, which only makes it shorter. */
+    const uint64_t aged_ns = path->shortest_ns + (core->now_ns - path->heard_ns) / 1024;
+    path->shortest_ns = (uint32_t)(rtt_ns < aged_ns || path->srtt_ns == 0 ? rtt_ns : aged_ns);
     path->rtt_ns = rtt_ns;
     path->heard_ns = core->now_ns;
     if (path->srtt_ns == 0) {

@@ -5,10 +5,10 @@
 #define CONGESTION_FASTER 16u    /* packets above the threshold that add one more per round trip */
 
 /* Congestion has ended if a window has not shrunk for both of these times. A full, small window
- * that was halved is back after 22 round trips, and would then shrink again. On a short path, that
- * is less than the gap between two bursts of a sender. */
-#define CALM_ROUND_TRIPS 24u
-#define CALM_NS          250000000u
+ * that was halved is back after 22 round trips, but others may then take the losses for a while.
+ * With much shorter times, windows double on a path that is still congested. */
+#define CALM_ROUND_TRIPS 64u
+#define CALM_NS          1000000000u
 
 static uint32_t at_most(uint32_t value, uint32_t max)
 {

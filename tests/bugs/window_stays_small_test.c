@@ -63,7 +63,7 @@ static void a_short_pause_on_a_long_path_is_no_deep_queue(void **state)
     struct world *world = between_sites();
     struct load *load = load_create(world, &puts_of_a_packet);
     load_resume(load);
-    world_run(world, 3000 * MS);
+    world_run(world, 1000 * MS);
     const struct client_counters before = *load_client_counters(load, 0);
     for (unsigned i = 0; i < 9; i++) {
         world_pause(world, 1 + i % 3, 12 * MS);

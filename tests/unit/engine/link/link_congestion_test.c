@@ -163,7 +163,7 @@ static void light_traffic_restores_a_small_window_after_a_calm(void **state)
     fixture_link(&fixture, LINK_WINDOW);
     for (unsigned i = 0; i < 20; i++) {
         acknowledge(&fixture, fixture_send(&fixture, 1), WIRE_CREDIT_MARKED);
-        fixture.now_ns += 200000000; /* too short for a calm */
+        fixture.now_ns += 950000000; /* too short for a calm */
     }
     assert_int_equal(fixture.link->congestion.window, CONGESTION_MIN);
     fixture.now_ns += 100000000;
