@@ -67,6 +67,7 @@
     X(damage_hides_move)                                                                           \
     X(restore_without_memory)                                                                      \
     X(late_change)                                                                                 \
+    X(sender_locked_out)                                                                           \
     X(link_seeks_mtu)                                                                              \
     X(parts_dropped)
 

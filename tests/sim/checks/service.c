@@ -26,6 +26,13 @@ struct window {
     bool is_outage;
 };
 
+/* Packets that were dropped for one reason. */
+struct drops {
+    uint64_t packets;  /* at the last look */
+    uint64_t *look_ns; /* the looks at which that number had risen */
+    size_t looks;
+};
+
 struct service_check {
     struct run *run;
     struct window *window; /* in the order in which they opened */
@@ -35,12 +42,11 @@ struct service_check {
     uint64_t serves_ns; /* in an outage: since when the cluster serves again; 0: it does not */
     uint64_t look_ns;
     uint64_t round_trip_ns;
-    uint64_t too_long; /* packets that paths had dropped for their length at the last look */
-    uint64_t *drop_ns; /* the looks at which that number had risen */
-    size_t drops;
+    struct drops too_long, locked_out;
     struct fault disk; /* the last fault of a disk that opened a pause, */
     uint64_t disk_ns;  /* when it ends, */
-    uint64_t felt_by;  /* and the last incarnation that has waited for that disk */
+    uint64_t felt_by;  /* the last incarnation that has waited for that disk, */
+    uint64_t stalled;  /* and the last one that could not adopt a ring because of it */
 };
 
 static uint64_t max_of(uint64_t one, uint64_t other)
@@ -214,7 +220,8 @@ struct service_check *service_check_create(struct run *run)
 void service_check_destroy(struct service_check *check)
 {
     free(check->window);
-    free(check->drop_ns);
+    free(check->too_long.look_ns);
+    free(check->locked_out.look_ns);
     free(check);
 }
 
@@ -233,7 +240,7 @@ void service_note_fault(struct service_check *check, struct fault fault)
         if (fault.kind == FAULT_OF_DISK) {
             check->disk = fault;
             check->disk_ns = now_ns + fault.for_ns;
-            check->felt_by = 0;
+            check->felt_by = check->stalled = 0;
         }
     } else {
         open_outage(check);
@@ -268,28 +275,32 @@ static bool serves_again(const struct run *run)
     return serves_without(run, 0) && (!has_expiries || clock_vote_is_settled(leader_of(run)));
 }
 
-static void note_long_packets(struct service_check *check)
+static void note_drops(struct drops *drops, uint64_t packets, uint64_t now_ns)
 {
-    const struct world *world = check->run->world;
-    if (check->too_long == world->too_long)
+    if (drops->packets == packets)
         return;
-    check->too_long = world->too_long;
-    check->drop_ns = realloc(check->drop_ns, (check->drops + 1) * sizeof *check->drop_ns);
-    TORC_ASSERT(check->drop_ns != NULL);
-    check->drop_ns[check->drops++] = world_now_ns(world);
+    drops->packets = packets;
+    drops->look_ns = realloc(drops->look_ns, (drops->looks + 1) * sizeof *drops->look_ns);
+    TORC_ASSERT(drops->look_ns != NULL);
+    drops->look_ns[drops->looks++] = now_ns;
 }
 
 /* A process cannot know that its disk is sick until it waits for it, so the pause counts from then.
- */
+ * With data in memory, it serves on until its lease names a ring that it cannot adopt. Only then
+ * has the leader a reason to isolate it. */
 static void follow_sick_disk(struct service_check *check)
 {
     struct world *world = check->run->world;
     const unsigned id = check->disk.node;
-    if (world_now_ns(world) >= check->disk_ns || world_node(world, id) == NULL ||
-        world_incarnation(world, id) == check->felt_by ||
-        lag_own_disk_ms(world_node(world, id)->control->membership) == 0)
+    if (world_now_ns(world) >= check->disk_ns || world_node(world, id) == NULL)
         return;
-    check->felt_by = world_incarnation(world, id);
+    const struct membership *m = world_node(world, id)->control->membership;
+    const bool is_stalled = world->config.class.durability != RING_DURABILITY_DISK &&
+                            m->heartbeat.lease.epoch > m->ring.adopted;
+    uint64_t *noted = is_stalled ? &check->stalled : &check->felt_by;
+    if (lag_own_disk_ms(m) == 0 || *noted == world_incarnation(world, id))
+        return;
+    *noted = world_incarnation(world, id);
     open_window(check, world_now_ns(world) + pause_ns(check->run, check->disk));
 }
 
@@ -319,7 +330,8 @@ void service_follow(struct service_check *check)
     if (now_ns < check->look_ns)
         return;
     check->look_ns = now_ns + LOOK_EVERY_NS;
-    note_long_packets(check);
+    note_drops(&check->too_long, run->world->too_long, now_ns);
+    note_drops(&check->locked_out, run->world->locked_out, now_ns);
     const bool has_fault = now_ns < faults_end_ns(check);
     if (!is_in_outage(check)) {
         follow_sick_disk(check);
@@ -381,10 +393,10 @@ static struct bound bound_of(const struct service_check *check, uint64_t from_ns
     return bound;
 }
 
-static bool met_narrow_path(const struct service_check *check, const struct history_op *op)
+static bool met_drops(const struct drops *drops, const struct history_op *op)
 {
-    for (size_t i = 0; i < check->drops; i++)
-        if (check->drop_ns[i] + LINK_RTO_MAX_NS >= op->start_ns && check->drop_ns[i] <= op->end_ns)
+    for (size_t i = 0; i < drops->looks; i++)
+        if (drops->look_ns[i] + LINK_RTO_MAX_NS >= op->start_ns && drops->look_ns[i] <= op->end_ns)
             return true;
     return false;
 }
@@ -395,7 +407,9 @@ static bool is_excused(const struct service_check *check, const struct history_o
     const struct run *run = check->run;
     const uint64_t needs_ns = soon_ns(check, op);
     if (op->end_ns <= bound_of(check, op->start_ns, needs_ns + MTU_SEARCH_NS).end_ns &&
-        !op->crowded && EXCUSED(link_seeks_mtu, met_narrow_path(check, op)))
+        !op->crowded && EXCUSED(link_seeks_mtu, met_drops(&check->too_long, op)))
+        return true;
+    if (EXCUSED(sender_locked_out, met_drops(&check->locked_out, op)))
         return true;
     if (op->of_scan)
         return EXCUSED(frozen_scan_waits, op->crowded) ||
