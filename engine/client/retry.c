@@ -35,6 +35,7 @@ static bool backs_off_alone(const struct client_core *core, const struct client_
     return request->opening && core->sessions[request->partition].hint != 0;
 }
 
+/* Returns the timeout of a request that is sent now. */
 static inline uint64_t rto(
     struct client_core *core, const struct client_request *request, const struct client_path *path)
 {
@@ -47,6 +48,9 @@ static inline uint64_t rto(
     uint64_t ns = path->rto_ns << (doublings < BACKOFF_MAX ? doublings : BACKOFF_MAX);
     if (ns > core->config.rto_max_ns)
         ns = core->config.rto_max_ns;
+    /* The timeouts of earlier calls may be long past, and the node may have failed since. */
+    if (request->tries == 0 && ns >= core->config.ring_poll_ns)
+        client_ring_want(core);
     return ns + client_random(core) % (ns / 4 + 1);
 }
 

@@ -87,12 +87,36 @@ static void losses_between_refusals_do_not_add_up(void **state)
     fake_result_free(&result);
 }
 
+static void a_call_that_inherits_a_long_timeout_fetches_the_ring_at_once(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    struct fake_result slow, next;
+    fake_start(fake);
+    put(fake, &slow);
+    fake_settle(fake);
+    fake_run(fake, 200 * MS, 0);
+    answer_last(fake, WIRE_OP_PUT, TORC_STATUS_OK);
+    fake_run(fake, 1000 * MS, 0);
+    assert_true(slow.ended);
+
+    fake->spec.epoch++;
+    fake_ring(fake);
+    put(fake, &next);
+    fake_run(fake, 5 * MS, 0);
+    assert_int_equal(client_core_ring(fake->core)->epoch, 2);
+    fake_free(fake);
+    fake_result_free(&slow);
+    fake_result_free(&next);
+}
+
 TEST_GROUP(back_off_outlived_its_cause)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_long_timeout_fetches_the_ring),
         cmocka_unit_test(a_refused_session_is_asked_for_without_back_off),
         cmocka_unit_test(losses_between_refusals_do_not_add_up),
+        cmocka_unit_test(a_call_that_inherits_a_long_timeout_fetches_the_ring_at_once),
     };
     return GROUP_RUN(tests);
 }
