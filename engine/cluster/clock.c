@@ -82,3 +82,10 @@ void cluster_clock_sample(struct cluster_clock *clock, uint64_t earliest_ns, uin
         clock->likely_ns = time->earliest_ns;
     assert_is_sound(clock);
 }
+
+void cluster_clock_fall_back(struct cluster_clock *clock, uint64_t earliest_ns)
+{
+    TORC_ASSERT(earliest_ns != 0 && earliest_ns <= clock->likely_ns);
+    clock->time.earliest_ns = clock->likely_ns = earliest_ns;
+    assert_is_sound(clock);
+}

@@ -46,4 +46,7 @@ void cluster_clock_set(struct cluster_clock *clock, uint64_t time_ns);
 /* Takes an interval from the leader. If the two contradict each other, the leader's counts. */
 void cluster_clock_sample(struct cluster_clock *clock, uint64_t earliest_ns, uint64_t latest_ns);
 
+/* Sets the earliest and the likely time back to the start of the last sample. */
+void cluster_clock_fall_back(struct cluster_clock *clock, uint64_t earliest_ns);
+
 #endif

@@ -80,6 +80,14 @@ static void take_time(struct membership *m, const struct wire_grant_time *time)
         return;
     const uint64_t round_trip_ns = age_ns > time->held_ns ? age_ns - time->held_ns : 0;
     cluster_clock_sample(&m->clocks.own, time->time_ns, time->time_ns + round_trip_ns);
+    /* A new leader goes on from the time as it has heard it, which is late by the network's delay.
+     * A member that kept the former leader's time would end keys early by that much. A sample that
+     * was under way for long would set it back too far, so it waits for a better one. */
+    const uint64_t term = m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0;
+    if (m->clocks.term != term && round_trip_ns < CLUSTER_TIME_SURE_NS) {
+        m->clocks.term = term;
+        cluster_clock_fall_back(&m->clocks.own, time->time_ns);
+    }
 }
 
 void clocks_granted(struct membership *m, const struct wire_grant *grant)

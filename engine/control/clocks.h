@@ -37,6 +37,7 @@ enum clock_source {
 struct clocks {
     struct cluster_clock own;
     uint64_t granted_serial; /* of the newest GRANT */
+    uint64_t term;           /* of the leader whose time `own` follows */
 
     /* the leader */
     struct member_clock *member; /* [members_max] by slot */

@@ -92,6 +92,7 @@ bugs_groups = [
   'starting_control_spins',
   'state_mixed_from_two',
   'status_before_command',
+  'time_of_former_leader',
   'timeouts_overrun_a_receiver',
   'turn_blocks_others',
   'two_states_in_one_batch',
