@@ -70,7 +70,7 @@ static void take_former_time(struct membership *m, const struct wire_grant *gran
 /* The leader received the heartbeat after it was sent. It usually sent the GRANT before now. But
  * "now" is the start of this step, and the thread may have paused since then: a GRANT that the
  * leader held for longer than the heartbeat's age would put this node ahead. */
-static void take_time(struct membership *m, const struct wire_grant_time *time)
+static void take_time(struct membership *m, uint32_t sender, const struct wire_grant_time *time)
 {
     uint64_t age_ns;
     if (!lease_keep_age(&m->heartbeat.lease, time->serial, &age_ns))
@@ -84,13 +84,14 @@ static void take_time(struct membership *m, const struct wire_grant_time *time)
      * A member that kept the former leader's time would end keys early by that much. A sample that
      * was under way for long would set it back too far, so it waits for a better one. */
     const uint64_t term = m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0;
-    if (m->clocks.term != term && round_trip_ns < CLUSTER_TIME_SURE_NS) {
+    if (m->clocks.term != term && sender == consensus_leader_id(m) &&
+        round_trip_ns < CLUSTER_TIME_SURE_NS) {
         m->clocks.term = term;
         cluster_clock_fall_back(&m->clocks.own, time->time_ns);
     }
 }
 
-void clocks_granted(struct membership *m, const struct wire_grant *grant)
+void clocks_granted(struct membership *m, uint32_t sender, const struct wire_grant *grant)
 {
     /* A late GRANT may be from before a correction. */
     if (m->leader.leading || grant->serial <= m->clocks.granted_serial ||
@@ -98,7 +99,7 @@ void clocks_granted(struct membership *m, const struct wire_grant *grant)
         return;
     m->clocks.granted_serial = grant->serial;
     if (grant->frame.length > sizeof *grant)
-        take_time(m, (const struct wire_grant_time *)(grant + 1));
+        take_time(m, sender, (const struct wire_grant_time *)(grant + 1));
     else
         take_former_time(m, grant);
     clocks_publish(m);

@@ -66,6 +66,6 @@ void clocks_advance(struct membership *m, uint64_t host_ns);
 void clocks_publish(struct membership *m);
 /* Returns the flags of a HEARTBEAT. With WIRE_HEARTBEAT_TIME, it ends with *time_ns. */
 uint8_t clocks_report(const struct membership *m, uint64_t *time_ns);
-void clocks_granted(struct membership *m, const struct wire_grant *grant);
+void clocks_granted(struct membership *m, uint32_t sender, const struct wire_grant *grant);
 
 #endif

@@ -130,7 +130,7 @@ uint64_t heartbeat_step(struct membership *m);
 /* Call after a Raft message of the leader: the next heartbeat leaves together with the answer. */
 void heartbeat_follow_raft(struct membership *m);
 /* Handles a GRANT: the leader's answer to a heartbeat, with a lease. */
-void heartbeat_granted(struct membership *m, const struct wire_grant *grant);
+void heartbeat_granted(struct membership *m, uint32_t sender, const struct wire_grant *grant);
 
 /* ---- lease_length.c ---- */
 

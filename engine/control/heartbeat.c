@@ -10,11 +10,11 @@
 
 /* ---- leases ---- */
 
-void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
+void heartbeat_granted(struct membership *m, uint32_t sender, const struct wire_grant *grant)
 {
     struct shared *shared = m->control->shared;
     m->counters.grants_received++;
-    clocks_granted(m, grant);
+    clocks_granted(m, sender, grant);
     if (grant->length_ns == 0)
         return;
     /* The leader had confirmed its term after the request, and named its newest epoch. */

@@ -221,7 +221,7 @@ static void a_grant_from_after_the_start_of_a_step_is_ignored(void **state)
         struct wire_grant_time time;
     } late = {.grant = {.frame.length = sizeof late, .serial = serial},
         .time = {.time_ns = before_ns + 8 * MS, .serial = serial, .held_ns = 8 * MS}};
-    clocks_granted(m, &late.grant);
+    clocks_granted(m, consensus_leader_id(m), &late.grant);
     assert_true(m->clocks.own.time.earliest_ns == before_ns);
     world_destroy(scene.world);
 }

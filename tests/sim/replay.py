@@ -22,7 +22,7 @@ GOLDEN = pathlib.Path(__file__).parent / "golden.txt"
 
 
 def run(*command):
-    return subprocess.run(command, capture_output=True, text=True, errors="replace")
+    return subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=1500)
 
 
 def fail(text):

@@ -89,7 +89,7 @@ static void grant(struct membership *m, uint16_t slot, uint64_t serial)
     TORC_ASSERT(reached_member(m, member)); /* G1 */
     m->counters.grants_sent++;
     if (member->id == own_id(m)) {
-        heartbeat_granted(m, &out.grant);
+        heartbeat_granted(m, own_id(m), &out.grant);
         return;
     }
     const struct peer *peer = peer_of(m, member);

@@ -76,7 +76,7 @@ static void receive_frame(struct membership *m, struct peer *peer, const struct 
         leader_heartbeat(m, peer->id, peer->incarnation, (const struct wire_heartbeat *)frame);
         break;
     case WIRE_FRAME_GRANT:
-        heartbeat_granted(m, (const struct wire_grant *)frame);
+        heartbeat_granted(m, peer->id, (const struct wire_grant *)frame);
         break;
     case WIRE_FRAME_REPORT:
         receive_report(m, peer->id, frame);

@@ -14,6 +14,7 @@
 #define SOON_NS       (45 * MS) /* two polls for the ring, since one may go to the failed node */
 #define NEXT_SEED_NS  (50 * MS) /* until a client without a ring asks the next node */
 #define MTU_SEARCH_NS (2 * S)
+#define LOCKED_OUT_NS (10 * S)   /* until a silent sender loses its place, and one retry */
 #define SLOW_SYNC_NS  (100 * MS) /* no disk counts as slow before a sync has taken so long */
 #define BACKLOG_NS    (3 * S)    /* for the calls that have waited through an outage */
 #define LOOK_EVERY_NS (5 * MS)
@@ -297,10 +298,12 @@ static void follow_sick_disk(struct service_check *check)
     const struct membership *m = world_node(world, id)->control->membership;
     const bool is_stalled = world->config.class.durability != RING_DURABILITY_DISK &&
                             m->heartbeat.lease.epoch > m->ring.adopted;
-    uint64_t *noted = is_stalled ? &check->stalled : &check->felt_by;
-    if (lag_own_disk_ms(m) == 0 || *noted == world_incarnation(world, id))
+    const uint64_t noted = is_stalled ? check->stalled : check->felt_by;
+    if (lag_own_disk_ms(m) == 0 || noted == world_incarnation(world, id))
         return;
-    *noted = world_incarnation(world, id);
+    check->felt_by = world_incarnation(world, id);
+    if (is_stalled)
+        check->stalled = check->felt_by;
     open_window(check, world_now_ns(world) + pause_ns(check->run, check->disk));
 }
 
@@ -409,7 +412,8 @@ static bool is_excused(const struct service_check *check, const struct history_o
     if (op->end_ns <= bound_of(check, op->start_ns, needs_ns + MTU_SEARCH_NS).end_ns &&
         !op->crowded && EXCUSED(link_seeks_mtu, met_drops(&check->too_long, op)))
         return true;
-    if (EXCUSED(sender_locked_out, met_drops(&check->locked_out, op)))
+    if (op->end_ns <= bound_of(check, op->start_ns, needs_ns + LOCKED_OUT_NS).end_ns &&
+        EXCUSED(sender_locked_out, met_drops(&check->locked_out, op)))
         return true;
     if (op->of_scan)
         return EXCUSED(frozen_scan_waits, op->crowded) ||
