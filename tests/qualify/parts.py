@@ -42,6 +42,10 @@ class Agent(unittest.TestCase):
         self.assertFalse(os.path.exists(f"/proc/{pid}"))
         self.assertRaisesRegex(remote.Failed, "no connection", self.host.run, "true")
 
+    def test_a_long_history_arrives_whole(self):
+        lines = self.host.run("seq -f %0200g 100000").splitlines()
+        self.assertTrue(list(map(int, lines)) == list(range(1, 100001)))
+
     def test_a_failed_change_is_undone_and_a_failed_undo_is_reported(self):
         self.assertRaises(remote.Failed, self.host.change, "touch ../half; false", "rm ../half")
         self.host.change("", "rmdir absent")

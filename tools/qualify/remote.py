@@ -124,11 +124,15 @@ class Host:
             self.send("")
 
     def fields(self) -> Iterator[str]:
+        """A history of many megabytes may arrive line by line, so only the new bytes are searched and copied."""
         assert self.process.stdout
-        rest = b""
-        while data := os.read(self.process.stdout.fileno(), 1 << 20):
-            *whole, rest = (rest + data).split(b"\0")
-            yield from (field.decode(errors="replace") for field in whole)
+        field = bytearray()
+        while data := os.read(self.process.stdout.fileno(), 1 << 16):
+            *ends, rest = data.split(b"\0")
+            for end in ends:
+                yield (field + end).decode(errors="replace")
+                field.clear()
+            field += rest
 
     def receive(self) -> None:
         """Skips what a login script prints, and a reply that was cut off."""
