@@ -315,6 +315,11 @@ static void follow_waiting(struct promise *promise, uint32_t place, const void *
     }
     if (partition->is_reset || state_class_of(promise->state, place)->on_loss == RING_ON_LOSS_EMPTY)
         partition->given_up |= nodes_down(promise);
+    /* The data is given up already, and the chain only waits for a node that may take it. A node
+     * that an operator had removed was not asked for its copy, and returns too late. */
+    for (unsigned id = 1; id <= promise->plan->world.nodes; id++)
+        if (state_may_restart(promise->state, place) && state_member(promise->state, id) == NULL)
+            partition->given_up |= 1u << id;
 }
 
 void promise_follow_command(struct promise *promise, const void *command)
