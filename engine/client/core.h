@@ -407,8 +407,8 @@ void client_dispatch(struct client_core *core, struct client_request *request);
  * its worker, if that is still in the chain. */
 void client_reroute(struct client_core *core, struct client_request *request,
     const struct client_destination *before);
-/* Call it when the head has refused a request's key. True: the request is a write whose key has
- * moved to a child, and was sent there. */
+/* Call it when the head has refused a request's key or session. True: the request is a write whose
+ * key has moved to a child, and was sent there. */
 bool client_write_moves(struct client_core *core, struct client_request *request);
 /* True if both are the same worker, with the same incarnation. */
 bool client_same_core(const struct client_destination *a, const struct client_destination *b);

@@ -258,7 +258,8 @@ static void not_opened(
     if (advice == CLIENT_TRY_RING)
         client_ring_reported(core, carrier);
     session->hint = (uint8_t)reply->status;
-    client_delay(core, carrier, (uint64_t)reply->delay_us * 1000);
+    if (!client_write_moves(core, carrier))
+        client_delay(core, carrier, (uint64_t)reply->delay_us * 1000);
 }
 
 __attribute__((noinline)) void client_session_opened(

@@ -102,6 +102,7 @@ bugs_groups = [
   'window_stays_small',
   'withheld_packets_in_a_loop',
   'withholding_taken_for_a_pause',
+  'write_awaits_parents_session',
   'writes_sent_on_twice',
 ]
 bugs_sources = []

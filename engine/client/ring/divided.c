@@ -47,9 +47,12 @@ void client_write_renew(struct client_core *core, struct client_request *request
     client_packet_release(core, request);
     if (request->large != CLIENT_NO_LARGE)
         client_large_release(core, request);
-    client_session_release(core, request);
+    if (request->opening)
+        client_session_carrier_gone(core, request->partition);
+    else
+        client_session_release(core, request);
     request->state = CLIENT_DELAYED; /* on no list */
     request->number = 0;
     request->tries = request->hint = 0;
-    request->sent = request->routed = false;
+    request->sent = request->routed = request->opening = false;
 }
