@@ -59,7 +59,7 @@ static void take_former_time(struct membership *m, const struct wire_grant *gran
 {
     struct cluster_clock *own = &m->clocks.own;
     uint64_t age_ns;
-    if (grant->clock == 0 || grant->clock > WIRE_CLOCK_NS_MAX / 1000000 ||
+    if (grant->clock > WIRE_CLOCK_NS_MAX / 1000000 ||
         !lease_keep_age(&m->heartbeat.lease, grant->serial, &age_ns))
         return;
     const uint64_t time_ns = grant->clock * 1000000;
@@ -100,6 +100,8 @@ void clocks_granted(struct membership *m, uint32_t sender, const struct wire_gra
     m->clocks.granted_serial = grant->serial;
     if (grant->frame.length > sizeof *grant)
         take_time(m, sender, (const struct wire_grant_time *)(grant + 1));
+    else if (grant->clock == 0) /* the leader is settling the time, which may set it back */
+        m->clocks.term = 0;
     else
         take_former_time(m, grant);
     clocks_publish(m);

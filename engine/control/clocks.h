@@ -37,7 +37,7 @@ enum clock_source {
 struct clocks {
     struct cluster_clock own;
     uint64_t granted_serial; /* of the newest GRANT */
-    uint64_t term;           /* of the leader whose time `own` follows */
+    uint64_t term;           /* of the leader whose time `own` follows; 0: none */
 
     /* the leader */
     struct member_clock *member; /* [members_max] by slot */

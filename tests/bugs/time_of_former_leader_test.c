@@ -51,10 +51,35 @@ static void no_member_stays_ahead_of_a_new_leader(void **state)
     world_destroy(world);
 }
 
+/* After a pause, the leader takes the time from the members' votes, which are late. */
+static void no_member_stays_ahead_of_a_leader_that_paused(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 1,
+        .delay_ns = 15 * MS,
+        .heartbeat_ns = 60 * MS,
+        .lease_ns = 1000 * MS});
+    durable_whole(world);
+    world_run(world, 2000 * MS);
+    const unsigned leader = world_leader(world);
+    const uint64_t before_ns = time_minus_clock(world, leader);
+    world_pause(world, leader, 200 * MS);
+    world_run(world, 1000 * MS);
+    assert_int_equal(world_leader(world), leader);
+    const uint64_t after_ns = time_minus_clock(world, leader);
+    assert_in_range(before_ns - after_ns, 20 * MS, 31 * MS);
+    for (unsigned id = 1; id <= 3; id++)
+        assert_in_range(time_minus_clock(world, id), after_ns - 16 * MS, after_ns + MS);
+    world_destroy(world);
+}
+
 TEST_GROUP(time_of_former_leader)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_member_stays_ahead_of_a_new_leader),
+        cmocka_unit_test(no_member_stays_ahead_of_a_leader_that_paused),
     };
     return GROUP_RUN(tests);
 }
