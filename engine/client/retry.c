@@ -35,7 +35,8 @@ static bool backs_off_alone(const struct client_core *core, const struct client_
     return request->opening && core->sessions[request->partition].hint != 0;
 }
 
-/* Returns the timeout of a request that is sent now. */
+/* Returns the timeout of a request that is sent now. If earlier calls have made that long, this
+ * also asks for the ring. */
 static inline uint64_t rto(
     struct client_core *core, const struct client_request *request, const struct client_path *path)
 {

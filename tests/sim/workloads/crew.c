@@ -135,7 +135,7 @@ static uint32_t place_in(const struct ring *ring, const struct crew *crew, unsig
 }
 
 /* Notes when the head last had no room for the client's session. A write that waits for a session
- * stays with its first partition, even if that is split meanwhile. */
+ * may have waited at the parent, if its partition was split meanwhile. */
 static void note_crowded(
     const struct call *call, const struct crew_client *client, struct history_op *op)
 {
