@@ -134,8 +134,25 @@ static uint32_t place_in(const struct ring *ring, const struct crew *crew, unsig
     return ring != NULL ? state_key_place(ring, &wanted) : RING_NO_PLACE;
 }
 
-/* Notes when the head last had no room for the client's session. A write that waits for a session
- * may have waited at the parent, if its partition was split meanwhile. */
+/* Returns when a head last had no room for the session that the call needed, or 0. If its partition
+ * was split meanwhile, the call may have waited at the parent. One that began without a ring may
+ * have waited at any ancestor. */
+static uint64_t last_full_ns(
+    const struct call *call, const struct client_core *core, uint32_t place)
+{
+    const struct ring *ring = core->ring;
+    const uint32_t first = ring_place(ring, call->first.class, call->first.partition);
+    uint64_t full_ns = first != RING_NO_PLACE ? core->sessions[first].full_ns : 0;
+    for (;;) {
+        if (core->sessions[place].full_ns > full_ns)
+            full_ns = core->sessions[place].full_ns;
+        const struct ring_name name = ring_name_of(ring, place);
+        if (place == first || name.partition < ring_roots(&ring->class[name.class]))
+            return full_ns;
+        place = ring_place(ring, name.class, ring->branch[place].parent);
+    }
+}
+
 static void note_crowded(
     const struct call *call, const struct crew_client *client, struct history_op *op)
 {
@@ -144,15 +161,11 @@ static void note_crowded(
     if (op->kind == HISTORY_GET || core->ring == NULL)
         return;
     const uint32_t place = place_in(core->ring, crew, op->key);
-    const uint32_t first = ring_place(core->ring, call->first.class, call->first.partition);
-    const struct client_session *session = &core->sessions[place != RING_NO_PLACE ? place : 0];
-    if (first != RING_NO_PLACE && core->sessions[first].full_ns > session->full_ns)
-        session = &core->sessions[first];
     /* The calls that have waited for the session may take a round trip each. */
     const uint64_t round_trip_ns = 2 * (crew->plan->world.delay_ns + crew->plan->world.far_ns);
     const uint64_t needs_ns = CREW_SESSION_NS + round_trip_ns * CLIENT_SESSION_MAX;
-    op->full_ns = session->full_ns;
-    op->crowded = session->full_ns != 0 && session->full_ns + needs_ns > world_now_ns(crew->world);
+    op->full_ns = last_full_ns(call, core, place != RING_NO_PLACE ? place : 0);
+    op->crowded = op->full_ns != 0 && op->full_ns + needs_ns > world_now_ns(crew->world);
 }
 
 static void call_done(void *context, const struct client_result *result)
