@@ -19,8 +19,6 @@
 #sentinels: 10.0.0.1:6379,10.0.0.2:6379
 #sentinel_name: mymaster
 #sentinel_strict: true
-# With agreed, all proxies name the same master until it fails. They must be able to connect to each other.
-#sentinel_master: agreed
 
 # A MULTI is one transaction. One that cannot be that is refused: one beyond the limits, which are lower
 # before "torc upgrade finish". With split it runs command by command instead, and others may see it half done.
