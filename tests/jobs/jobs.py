@@ -104,10 +104,9 @@ JOBS = {
         "tools/lint --build build-asan --all tidy"], (SANITIZED,)),
     "applications": Job("programs of others on torc-redis, and an XA transaction manager", "test applications xa", [
         Tests(RELEASE, "applications")]),
-    "packages": Job("the Debian packages, in a bare Debian 12 and 13; torc as a subproject", "package-tests", [
+    "packages": Job("the Debian packages and torc as a subproject, in a bare Debian 12 and 13", "package-tests", [
         "tests/packages/run debian-12",
-        "tests/packages/run debian-13",
-        "tests/packages/subproject"]),
+        "tests/packages/run debian-13"]),
     "systems": Job("bare Debian 12 and 13, the oldest libraries, arm64, cards on Debian 13", "package-tests", [
         f"tests/systems/run {system}" for system in ("oldest", "arm64", "debian-12", "debian-13", "cards")]),
 }
