@@ -5,7 +5,7 @@
  * must be readable after it is written again.
  *
  *   input     level | command | command ... | 0 | patch | patch ...
- *   level     plus 128: the cluster keeps its data on disk
+ *   level     plus 128: the cluster keeps its data on disk; plus 64: it has three replicas
  *   command   type, count, length, the first bytes of its body; the others are 0
  *   patch     offset (2 bytes), value
  */
@@ -28,11 +28,14 @@ uint64_t XXH3_64bits_withSeed(const void *data, size_t bytes, uint64_t seed)
 }
 
 /* A step counts only if it names its chain's epoch, which the fuzzer would seldom guess. So the
- * steps of a command with epoch 0 get the current epochs. */
+ * steps of a command with epoch 0 get the current epochs, and so does a LAG. */
 static void fill_epochs(const struct state *state, void *command)
 {
     struct command_steps *steps = command;
     struct command_logs *logs = command;
+    struct command_lag *lag = command;
+    if (lag->head.type == COMMAND_LAG && lag->epoch == 0)
+        lag->epoch = state->epoch;
     const bool has_logs = logs->head.type == COMMAND_LOGS && logs->head.count <= COMMAND_LOGS_MAX;
     if ((steps->head.type != COMMAND_STEPS && !has_logs) || steps->epoch != 0)
         return;
@@ -83,11 +86,11 @@ static void write_and_read(struct state *state, const uint8_t *patch, size_t pat
     free(image);
 }
 
-/* Three members serve four partitions with two replicas. */
-static void form(struct states *states, enum ring_durability durability)
+/* Three members serve four partitions. A member can lag only if they have three replicas. */
+static void form(struct states *states, enum ring_durability durability, uint8_t replicas)
 {
     struct command_form command;
-    (void)command_form_of(&command, 4, 2, COMMAND_LOSS_WAIT);
+    (void)command_form_of(&command, 4, replicas, COMMAND_LOSS_WAIT);
     command.durability = (uint8_t)durability;
     states_begin(states, 16, 3);
     (void)states_apply(states, &command, sizeof command);
@@ -105,8 +108,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0)
         return 0;
     const struct command_raise raise = {
-        .head = command_head(COMMAND_LEVEL, 0), .level = data[0] % 128 % (LEVEL_MAX + 1)};
-    form(&states, data[0] >= 128 ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY);
+        .head = command_head(COMMAND_LEVEL, 0), .level = data[0] % 64 % (LEVEL_MAX + 1)};
+    form(&states, data[0] >= 128 ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY,
+        (data[0] & 64) != 0 ? 3 : 2);
     (void)states_apply(&states, &raise, sizeof raise);
     size_t at = 1;
     while (size - at >= 3 && data[at] != 0)

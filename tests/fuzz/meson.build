@@ -140,17 +140,20 @@ foreach name, target : {
   'backup': [32768, [backup_dep], {'lib/backup': 'backup_chain backup_read backup_summary backup_write item_table items lanes merge'}],
   'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
     'state_chains state_classes state_divide state_eras state_image_read state_level state_members state_order state_plan ' +
-    'state_holders state_level4 state_quotas state_recover state_settings state_transfers'}],
-  'config': [4096, [options_dep, declare_dependency(compile_args: dpdk_facts, link_args: '-Wl,--wrap=fopen64')],
+    'state_holders state_lag state_level4 state_quotas state_recover state_settings state_transfers'}],
+  # Unless DPDK maps each page, dpdk_memory.c reads neither the page size nor the limit on mappings.
+  'config': [4096, [options_dep, declare_dependency(link_args: '-Wl,--wrap=fopen64,--wrap=readlink',
+      compile_args: ['-DDPDK_MAPS_EACH_PAGE=true', '-DDPDK_DRIVER_FOLDER=""'])],
     {'tests/fuzz': 'kernel_texts', 'drivers/host': 'check/check_facts machine/cores machine/limits',
-    'drivers/net/dpdk': 'dpdk_card dpdk_memory', 'engine/ring': 'bucket',
+    'drivers/net/dpdk': 'dpdk_card dpdk_device dpdk_kernel dpdk_memory', 'engine/ring': 'bucket',
     'lib/client': 'xa_text', 'tools/redis': 'settings', 'tests/unit/drivers/config': 'host_names',
     'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
     'cpu_list endpoint net_drivers units'}],
   'control': [1024, [engine_dep, cmocka_as_is, declare_dependency(link_with: membership_sim)],
-    {'engine/wire': 'frames', 'engine/control': 'admin/admin admin/bucket_request admin/late lag_reports lag_table peers/packets peers/reach',
+    {'engine/wire': 'frames', 'engine/cluster': 'continuation state_lag',
+    'engine/control': 'admin/admin admin/audit admin/bucket_request admin/late lag_election lag_reports lag_table peers/packets peers/reach',
     'engine/control/leader': 'digests handover isolated leader leader_chains leave quotas reached resume_chains ' +
-    'holders lagging revive safe_stop transfers try_leave'}],
+    'holders lagging max_lag revive safe_stop transfers try_leave'}],
   'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_lists restore_replay restore_streams',
     'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
   'log-batch': [512, [libtorc_dep, xxhash], {'lib/log': 'format notes', 'engine/wire': 'actions'}],
@@ -158,9 +161,11 @@ foreach name, target : {
     {'tools/cli': 'values', 'tools/cli/import': 'redis_groups redis_link redis_servers redis_source redis_url'}],
   'scan-trains': [96, [cluster_world_dep], {'engine/client': 'trains', 'engine/store': 'frozen_scan frozen_trains'}],
   'table-query': [1024, [table_dep], {'lib/table': 'condition document filter filter_read name path query schema selection update'}],
-  'tool-texts': [512, [cli_dep, status_json_dep, table_dep,
+  'tool-texts': [512, [cli_dep, status_json_dep, table_dep, backup_dep, disk_posix_dep,
       declare_dependency(link_args: '-Wl,--wrap=cli_connect,--wrap=cli_say')],
-    {'tools/cli': 'data/tx_run log/facts log/info log/ordered_log log/site log/standby text_file values',
+    {'tools/cli': 'data/tx_run log/facts log/info log/ordered_log log/site log/standby table/ranges text_file values',
+    'tests/fuzz': 'proxy_reports range_texts', 'drivers/disk': 'posix_roster', 'lib/backup': 'selection',
+    'tools/daemon/http': 'metrics', 'tools/redis/failover': 'liveness',
     'tools/common': 'status_json verdict'}],
 }
   fuzz_sources = files(name.underscorify() + '_fuzz.c')

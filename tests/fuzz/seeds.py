@@ -72,7 +72,8 @@ def backups():
 def commands():
     for kind in range(1, 64):
         for count in range(2):
-            yield bytes([4, kind, count, 32, 1]) + bytes(31 + 4)
+            for level in 4, 5:
+                yield bytes([level, kind, count, 32, 1]) + bytes(31 + 4)
 
     def command(kind, count, body):
         return bytes([kind, count, len(body)]) + body
@@ -84,13 +85,29 @@ def commands():
 
     two_down = command(4, 2, struct.pack("<I4xQI4xQ", 1, 1001, 2, 2001))
     one_returns = command(3, 0, struct.pack("<IHHQQ", 1, 2, 20, 1002, 1))
-    for level in 4, 128 + 4:
+    for level in 4, 5, 128 + 4, 128 + 5:
         for kind in range(3):
             reset = command(9, kind, struct.pack("<IIq", 0, 2**32 - 1, -1))
             yield bytes([level]) + two_down + reset + steps(12, 2) + steps(13, 2)
             yield bytes([level]) + two_down + reset + steps(14, 2) + steps(6, 2)
         yield bytes([level]) + two_down + one_returns + steps(15, 0, struct.pack("<Q", 9))
         yield bytes([level]) + command(10, 0, struct.pack("<IIQ", 1, 2, 1001))
+
+    def max_lag(setting, base_us, doublings=0):
+        return command(50, 0, struct.pack("<IIB", setting, base_us, doublings))
+
+    def lags(why):
+        return command(51, 0, struct.pack("<II", 3, why))
+
+    salvage = command(30, 0, struct.pack("<HBxxB", 0, 1, 3))
+    loss_time = command(48, 0, struct.pack("<II", 1, 9))
+    for level in 5, 128 + 5:
+        strike, give_up = steps(16, 0, bytes(8)) + steps(16, 1, bytes(8)), steps(17, 0, bytes(8))
+        yield bytes([level]) + salvage + two_down + one_returns + strike + give_up + steps(6, 2) + loss_time
+        for why in 1, 2, 3:
+            for then in lags(0) + steps(2, 2), lags(0) + lags(why), max_lag(2, 750, 1), max_lag(1, 0), two_down:
+                yield bytes([64 + level]) + max_lag(2, 750) + lags(why) + then
+    yield b"\5" + command(16, 0, struct.pack("<QQIHHB3x12xc", 4, 1, 0, 1, 0, 1, b"a"))  # restores an account
 
 
 def fact(what, partition=0, number=0, state=0):
@@ -101,12 +118,22 @@ def admin(verb, member=0, first=0, last=0, flags=0, bucket=b""):
     return struct.pack("<QQIIII14xH32xq", 1, 0, verb, member, first, last, flags, -1) + bucket
 
 
+def lag(accused=0, why=0, doubted=0):
+    """A LAG that is both a question and a prompt answer, from a member that has adopted every ring."""
+    return 46, 0, struct.pack("<QQQI12xB3xI", 1, 1, 2**40, accused, why, doubted)
+
+
 def control_frames():
     """Yields the type, the flags and the body of frames for a node's control."""
     yield 25, 0, struct.pack("<QQIIQII", 1, 9, 2, 1, 0, 3, 50)
     for partition in range(0, 16, 3):
         copy = fact(31, partition, 7, 3) + fact(32, partition, 2) + fact(33, partition, 5)
         yield 27, 0, fact(30, 0, 2**40) + copy + fact(34, 2**32 - 1)
+        for suspect in 0, 2, 8:  # HELD, of a log that is whole, damaged or proven
+            yield 27, 0, b"".join(fact(35, each, 0, suspect) + fact(36, each, 7) + fact(37, each, 2) + fact(38, each)
+                                  for each in range(partition, partition + 3))
+    for member in 1, 2, 3:
+        yield lag(member, why=member)
     for what in 1, 2, 3, 4, 5, 6, 7, 9, 10, 12, 13, 14, 20, 24, 25, 40, 41:
         yield 27, 0, fact(what)
     for kind in range(3):
@@ -117,6 +144,8 @@ def control_frames():
     yield 30, 0, admin(12, bucket=struct.pack("<QQq", 2, 0, -2))
     for verb in 2, 3, 5, 6, 15, 17:
         yield 30, 0, admin(verb, 2, 1)
+    for max_lag in 1, 2, 1000:  # off, auto, 1 ms
+        yield 30, 0, admin(27, first=max_lag)
 
 
 def control_messages():
@@ -125,10 +154,13 @@ def control_messages():
 
     reset = message(30, 0, admin(4, last=2**32 - 1))
     for frame in control_frames():
-        for scene in range(3):
+        for scene in range(6):
             yield bytes([scene]) + message(*frame) + message(*frame, 1)
-        if frame[0] == 27 and len(frame[2]) > 16:  # a page of stale copies
+        if frame[0] == 27 and frame[2][4] == 30:  # a page of stale copies
             yield bytes(1) + reset + (message(*frame) + message(*frame, 1)) * 3
+    for scene in 3, 4:  # with max_lag: a member is accused, and then keeps up again
+        for member in 1, 2, 3:
+            yield bytes([scene]) + message(*lag(member, 1, member), 1) * 8 + (message(*lag(), 1) + message(*lag())) * 5
 
 
 def packets():
@@ -173,6 +205,10 @@ def configurations():
                    {"self/cgroup": "2:cpu,memory:/a/b", "mountinfo": "1 2 0:3 /a /c rw - cgroup none rw,cpu,memory",
                     "quota_us": "50", "period_us": "100", "limit_in_bytes": "4096", "usage_in_bytes": "99"}):
         yield "".join(f"\f{name}\n{text}\n" for name, text in {**files, **groups}.items())
+    yield "\fdriver\n../vfio-pci\fsmaps\nSize: 64 kB\nKernelPageSize: 64 kB\n\fdma_entry_limit\n65535\n"
+    for interface in "eth0", "eth1":
+        yield (f"\f/route\nIface\tDestination\n{interface}\t00000000\t0100000A\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
+               "\fipv6_route\n" + "".join(f"{net:0<32} 40 00000001     eth0\n" for net in ("fe80", "ff", "fd")))
     yield "seeds=db1 bucket=b prefix=xa/ timeout_ms=5 read_only=release"
     yield "port: 1\nlisten: '*'\norder: key\ntimeout: 2s\nflush: true\nmemory: 1GiB\nsentinel-name: m\npassword: p"
     yield "xa/4660.6162.63"
@@ -268,7 +304,22 @@ def scan_edits():
         yield bytes([0, place, 1, 2, place, 1])
 
 
+def proxy_reports():
+    """proxy_reports.c has the format."""
+    a, b, c = (letter * 12 for letter in "abc")
+    for agrees in "01":
+        for term in 2, 2**63 - 1:
+            first = f"{agrees}12+proxy serving term={term} master={a} +{b}\n2+proxy untested\n2-ERR unknown command\n"
+            yield first + "10\n1\n3\n" * 4
+            yield first + f"10\n2+proxy serving term=3 master={c} -{a}\n2+proxy cut-off\n"
+            yield first + f"20\n2+proxy serving +{a}\n2-ERR max number of clients reached\n"
+
+
 def texts():
+    yield from proxy_reports()
+    yield from ("all", "3,7-9,1.0", "1-500,502", f"1,2-{2**64 - 1}", "span-1-a-1f-ffffffffffffffff-20")
+    yield "span-0-2-1-4-9"
+    yield "cluster.max_lag_us 750\nlive.lagging_ms 9\nmember.2 state=up lagging=link lagging_ms=7"
     yield '# c\nbucket b\nget k\nput "k\\u0000" v 3\ndelete k\nadd n -1\nexpire k 5m\nexpect k 7\n'
     yield "get k\r\n".encode("utf-16")
     yield "condition.0 disk_full critical node full\ncondition.1 no_leader warning cluster none\ndiffers.1 nodes=2"

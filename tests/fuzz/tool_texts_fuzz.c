@@ -2,17 +2,20 @@
  *
  * Any text as a script of torc tx, as a position of torc log, and as a node's status, counters and
  * ring. A refused script must have a message, and each status must get a verdict. No script runs:
- * nothing is connected.
+ * nothing is connected. proxy_reports.c and range_texts.c get the same text.
  */
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/fuzz/memory_file.h"
+#include "tests/fuzz/proxy_reports.h"
+#include "tests/fuzz/range_texts.h"
 #include "tools/cli/data/tx_run.h"
 #include "tools/cli/log/ordered_log.h"
 #include "tools/cli/log/site.h"
 #include "tools/common/verdict.h"
+#include "tools/daemon/http/metrics.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 __typeof__(cli_connect) connect_nowhere __asm__("__wrap_cli_connect");
@@ -41,6 +44,26 @@ static json_t *judge(char *text)
     json_t *status = verdict_of_node(text, 1);
     TORC_ASSERT(json_is_string(json_object_get(status, "health")));
     return status;
+}
+
+/* Whatever the status says of a lagging member, its sample is one line that ends with a number. */
+static void try_metrics(char *status)
+{
+    char *page = NULL, stats[] = "node.id 1";
+    size_t bytes;
+    FILE *out = open_memstream(&page, &bytes);
+    TORC_ASSERT(out != NULL);
+    const int error = metrics_write(out, stats, status, "0");
+    fclose(out);
+    TORC_ASSERT(error == 0 && page[bytes - 1] == '\n');
+    for (char *at = page; (at = strstr(at, "\ntorc_member_lagging_seconds{")) != NULL;) {
+        const char *line = at + 1, *end = strchr(line, '\n');
+        const char *brace = memrchr(line, '}', (size_t)(end - line));
+        TORC_ASSERT(brace != NULL && brace[1] == ' ');
+        (void)strtod(brace + 1, &at);
+        TORC_ASSERT(at == end);
+    }
+    free(page);
 }
 
 static bool is_position(const char *text)
@@ -79,5 +102,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         json_decref(parsers[i](text));
         free(text);
     }
+    char *text = strndup((const char *)data, size);
+    try_proxy_reports(text);
+    try_range_texts(text);
+    try_metrics(text); /* last, since it takes the text apart */
+    free(text);
     return 0;
 }
