@@ -18,6 +18,7 @@
 #include "tests/sim/workloads/tables.h"
 
 #define SCANS_PAUSE_NS 300000u /* between two pieces: less than most faults last */
+#define SCANS_PIECES   200000u /* as many as fit into a minute */
 
 /* A frozen scan of a partition. */
 struct frozen {
@@ -286,11 +287,19 @@ static void take_frozen(struct scans *scans, const struct client_result *result)
 
 /* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
  * anew. */
+/* A piece adds each missing key to the history. In a slow world, which may last for hours, that
+ * would take tens of gigabytes at the usual pace. */
+static uint64_t pause_ns(const struct scans *scans)
+{
+    const uint64_t even_ns = scans->plan->length_ns / SCANS_PIECES;
+    return even_ns > SCANS_PAUSE_NS ? even_ns : SCANS_PAUSE_NS;
+}
+
 static void done(void *context, const struct client_result *result)
 {
     struct scans *scans = context;
     scans->asks = false;
-    scans->next_ns = world_now_ns(scans->world) + SCANS_PAUSE_NS;
+    scans->next_ns = world_now_ns(scans->world) + pause_ns(scans);
     if (EXCUSED(scan_piece_failed, result->outcome != TORC_DONE))
         freeze_anew(scans);
     else if (scans->is_frozen)
@@ -347,7 +356,7 @@ static void ask(struct scans *scans)
         call.argument = 0;
         call.level = WIRE_READ_TAIL;
     }
-    scans->next_ns = now_ns + SCANS_PAUSE_NS;
+    scans->next_ns = now_ns + pause_ns(scans);
     scans->asks = client_core_scan(scans->core, &call, range_to_ask(scans)) == 0;
 }
 
