@@ -10,7 +10,7 @@ from collections.abc import Callable
 from cards import facts_of
 from cluster import Cluster, Json, Loads, Torcd, parse
 from cpu_limits import Stops
-from remote import Failed, wait_until
+from remote import Failed, Job, wait_until
 from results import Bars, Step, Timeline, figure
 from testbed import Testbed, prompt
 
@@ -45,6 +45,7 @@ class Writer:
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.cluster, self.prefix, self.file = cluster, f"{name}:", f"{name}.jsonl"
         self.history: list[Json] = []
+        self.begun = time.monotonic()
         self.job = cluster.torc("bench", "--rate", 1000, "--arrivals", "constant", "--reads", 0, "--no-fill",
                                 "--distribution", "sequential", "--keys", 10**9, "--value", 16, "--window", 4096,
                                 "--warmup", 0, "--seconds", 900, "--timeout", 60, "--prefix", self.prefix,
@@ -61,18 +62,21 @@ class Writer:
         if not wait_until(lambda: done() >= goal):
             raise Failed("the cluster takes no writes")
 
+    def read_lines(self, job: Job) -> list[Json]:
+        """The longer the writes have gone on, the longer it takes to read them back."""
+        return [json.loads(line) for line in job.text(time.monotonic() - self.begun).split("\n")]
+
     def end(self) -> None:
         self.job.signal("TERM").wait()
         self.job.wait()
-        lines = self.cluster.client.run(f"cat {self.file}").splitlines()
-        self.history = [json.loads(line) for line in lines]
+        self.history = self.read_lines(self.cluster.client.start(f"cat {self.file}"))
 
     def count(self, outcome: str) -> int:
         return sum(call["outcome"] == outcome for call in self.history)
 
     def count_lost(self) -> int:
-        lines = self.cluster.torc("scan", "--prefix", self.prefix, "--timeout", 60).text().split("\n")
-        return lost_writes(self.history, [json.loads(line) for line in lines])
+        scan = self.cluster.torc("scan", "--prefix", self.prefix, "--timeout", 60)
+        return lost_writes(self.history, self.read_lines(scan))
 
     def timeline(self) -> list[tuple[float, float]]:
         """The longest latency in each slice of the time."""
