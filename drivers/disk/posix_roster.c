@@ -205,6 +205,8 @@ struct survey {
 static bool survey_file(void *context, const char *name)
 {
     struct survey *survey = context;
+    for (uint32_t i = 0; i < STREAMS; i++)
+        (void)roster_read_mark(name, survey->roster->stream[i].number, &survey->span[i]);
     struct torc_disk_segment found;
     uint32_t number;
     struct roster_stream *stream =
@@ -212,8 +214,6 @@ static bool survey_file(void *context, const char *name)
     if (stream != NULL)
         survey->error =
             insert(stream, (struct roster_segment){found.segment, found.first_batch, false});
-    for (uint32_t i = 0; i < STREAMS; i++)
-        (void)roster_read_mark(name, survey->roster->stream[i].number, &survey->span[i]);
     return survey->error == 0;
 }
 
