@@ -18,7 +18,7 @@
 #include "tests/sim/workloads/tables.h"
 
 #define SCANS_PAUSE_NS 300000u /* between two pieces: less than most faults last */
-#define SCANS_PIECES   200000u /* as many as fit into a minute */
+#define SCANS_PIECES   200000u /* in a run of a minute; a longer run makes longer pauses */
 
 /* A frozen scan of a partition. */
 struct frozen {
@@ -285,8 +285,6 @@ static void take_frozen(struct scans *scans, const struct client_result *result)
     scans->range = ring_range_next(roots_of(scans), scans->range);
 }
 
-/* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
- * anew. */
 /* A piece adds each missing key to the history. In a slow world, which may last for hours, that
  * would take tens of gigabytes at the usual pace. */
 static uint64_t pause_ns(const struct scans *scans)
@@ -295,6 +293,8 @@ static uint64_t pause_ns(const struct scans *scans)
     return even_ns > SCANS_PAUSE_NS ? even_ns : SCANS_PAUSE_NS;
 }
 
+/* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
+ * anew. */
 static void done(void *context, const struct client_result *result)
 {
     struct scans *scans = context;
