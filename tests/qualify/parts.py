@@ -56,6 +56,21 @@ class Agent(unittest.TestCase):
         jobs = [self.host.start(f"printf %0200000d {i}") for i in range(4)]
         self.assertEqual([job.text() for job in jobs], [f"{i:0200000}" for i in range(4)])
 
+    def start_writer(self, script):
+        """The script takes the place of torc bench, whose history is w.jsonl."""
+        cluster = types.SimpleNamespace(client=self.host, writers=[], torc=lambda *_: self.host.start(script))
+        return steps_cluster.Writer(cluster, "w")
+
+    def test_writes_are_seen_in_a_history_that_grows_faster_than_it_is_read(self):
+        self.host.run("mkfifo w.jsonl")
+        writer = self.start_writer("""yes '{"outcome":"done"}' 1<>w.jsonl""")
+        self.assertFalse(writer.job.ended.is_set())
+
+    def test_earlier_and_failed_writes_do_not_show_that_a_cluster_serves(self):
+        self.host.run("""yes '{"outcome":"done"}' | head -n 1000 >w.jsonl""")
+        with self.assertRaisesRegex(remote.Failed, "stopped writing"):
+            self.start_writer("""sleep 0.5; yes '{"outcome":"unknown"}' | head -n 1000 >>w.jsonl; sleep 0.5""")
+
 
 class Files(unittest.TestCase):
     def read(self, content, **given):

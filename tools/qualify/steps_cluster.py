@@ -29,6 +29,7 @@ echo "sector bytes: $(cat "$block/queue/logical_block_size")"
 echo "write cache: $(cat "$block/queue/write_cache")"
 """
 TIMELINE_POINTS = 300
+AWAITED_WRITES = 300
 
 
 def lost_writes(history: list[Json], found: list[Json]) -> int:
@@ -54,12 +55,16 @@ class Writer:
         self.await_writes()
 
     def await_writes(self) -> None:
-        def done() -> int:
+        """Reads only the new lines that it needs, since a busy machine might never reach the end of the history."""
+        client = self.cluster.client
+        offset = int(client.ask(f"stat -c %s {self.file}") or 0)
+        count = f"tail -c +{offset + 1} {self.file} | grep -c -m {AWAITED_WRITES} '\"done\"'"
+
+        def are_acknowledged() -> bool:
             if self.job.ended.is_set():
                 raise Failed(f"the client has stopped writing: {self.job.wait().errors}")
-            return int(self.cluster.client.ask(f"grep -c '\"done\"' {self.file}") or 0)
-        goal = done() + 300
-        if not wait_until(lambda: done() >= goal):
+            return int(client.ask(count) or 0) >= AWAITED_WRITES
+        if not wait_until(are_acknowledged):
             raise Failed("the cluster takes no writes")
 
     def read_lines(self, job: Job) -> list[Json]:
