@@ -59,13 +59,12 @@ MINIMAL = Build("build-minimal", "gcc", "-Doptimization=0 -Dlto=false -Dmarch= -
                 "-Dipsec_mb=disabled -Dredis=disabled")
 
 NOT_SIMULATED = "lab plain upgrade long"
-MAIN_LABS = Tests(MAIN, "main", per_core=1.5)
 JOBS = {
     "main": Job("unit and cluster tests, the simulator, the main labs on each driver", "main", [
         Tests(MAIN, "unit", NOT_SIMULATED + " slow"),
         Tests(MAIN, "cluster flux bugs", NOT_SIMULATED + " slow"),
         Tests(MAIN, "sim", NOT_SIMULATED + " slow"),
-        MAIN_LABS]),
+        Tests(MAIN, "main", per_core=1.5)]),
     "slow": Job("the slower unit and cluster tests, and the simulator with each of its features", "main", [
         Tests(MAIN, "slow", NOT_SIMULATED)]),
     "lint": Job("formatting, linters, the rendered manual, the build options, and that each test is in a job", "test", [

@@ -17,7 +17,7 @@ import sys
 import time
 
 import builds
-from jobs import JOBS, MAIN, MAIN_LABS, Job, Step, Targets, Tests
+from jobs import JOBS, Job, Step, Targets, Tests
 from record import MISSING, Record, Result, Results
 
 SKIP = 77
@@ -144,7 +144,6 @@ def parse() -> argparse.Namespace:
     extent.add_argument("--job", action="append", choices=JOBS, metavar="NAME", help="this job; may be repeated")
     extent.add_argument("--all", action="store_true", help="all jobs, which takes hours; continues an earlier run")
     extent.add_argument("--quick", action="store_true", help="only the unit and cluster tests of the job main")
-    extent.add_argument("--smoke", action="store_true", help="builds all of the job main, but runs only its labs")
     extent.add_argument("--report", action="store_true",
                         help="runs nothing; shows the recorded results of all jobs, and what is missing")
     parser.add_argument("--resume", action="store_true", help="leaves out what has passed on this tree, as --all does")
@@ -158,9 +157,8 @@ def main() -> int:
     os.environ["UBSAN_OPTIONS"] = "halt_on_error=1:print_stacktrace=1"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     jobs = JOBS if options.all or options.report else {name: JOBS[name] for name in options.job or ["main"]}
-    if options.quick or options.smoke:
-        steps = jobs["main"].steps[:2] if options.quick else [Targets(MAIN), MAIN_LABS]
-        jobs = {"main": dataclasses.replace(jobs["main"], steps=steps)}
+    if options.quick:
+        jobs = {"main": dataclasses.replace(jobs["main"], steps=jobs["main"].steps[:2])}
     report = Report(jobs, resumes=options.all or options.report or options.resume)
     if options.report:
         return report.finish()
