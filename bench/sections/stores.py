@@ -5,6 +5,7 @@ import json
 import os
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
@@ -113,6 +114,14 @@ class Torc(Store):
 class Polled(Store):
     """Polling processes with DPDK ports. They need all cores, so each run starts, fills and ends its own."""
     name = "torc, DPDK"
+    SETTLE_S = 3.5
+
+    def watched(self, run: Callable[[], Figures]) -> Figures:
+        """A virtual machine returns freed memory to its host about 2 s later, which stalls it for
+        tens of milliseconds. That must not fall into the turn of another store."""
+        figures = super().watched(run)
+        time.sleep(self.bench.size(self.SETTLE_S, 0))
+        return figures
 
     def command(self, **load: object) -> list[object]:
         return [self.bench.build / "bench/polled/bench-drive-polled",
