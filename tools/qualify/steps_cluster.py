@@ -55,7 +55,8 @@ class Writer:
         self.await_writes()
 
     def await_writes(self) -> None:
-        """Reads only the new lines that it needs, since a busy machine might never reach the end of the history."""
+        """Waits until further writes are acknowledged. On a busy machine, the history can grow
+        faster than it is read. So this skips the old lines, and stops once it has seen enough."""
         client = self.cluster.client
         offset = int(client.ask(f"stat -c %s {self.file}") or 0)
         count = f"tail -c +{offset + 1} {self.file} | grep -c -m {AWAITED_WRITES} '\"done\"'"
