@@ -116,10 +116,10 @@ class Polled(Store):
     name = "torc, DPDK"
     SETTLE_S = 3.5
 
-    def watched(self, run: Callable[[], Figures]) -> Figures:
-        """A virtual machine returns freed memory to its host about 2 s later, which stalls it for
-        tens of milliseconds. That must not fall into the turn of another store."""
-        figures = super().watched(run)
+    def measure(self, **load: object) -> Figures:
+        """Two to three seconds after a run, a virtual machine may stall, probably to return the
+        run's memory to its host. So this waits, or the stall would count against another store."""
+        figures = super().measure(**load)
         time.sleep(self.bench.size(self.SETTLE_S, 0))
         return figures
 
