@@ -17,7 +17,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-LAST_RELEASE = "f03c6c1a"
+LAST_RELEASE = "a17133a8"
 TOPS = ("engine", "drivers", "lib", "tools", "bench", "tests", "include")
 INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]', re.M)
 
