@@ -7,7 +7,7 @@ own_net = files('own_net')
 
 # Whole nodes in one process, on a fake clock and a faulty network.
 world_deps = [engine_dep, crypt_dep, net_sim_dep, net_frame_dep, disk_sim_dep, host_storage_dep, load_generator_dep, status_json_dep, cmocka_as_is]
-world_sources = files('world.c', 'world_addresses.c', 'world_hardware.c', 'world_live.c', 'world_mirror.c', 'world_seal.c', 'world_step.c', 'world_trains.c',
+world_sources = files('world.c', 'world_addresses.c', 'world_hardware.c', 'world_live.c', 'world_mirror.c', 'world_seal.c', 'world_shipped.c', 'world_step.c', 'world_trains.c',
   'story.c', 'pages.c', 'doubts.c', 'excuses.c', 'guests.c', 'tamper.c')
 cluster_world = static_library('cluster_world', world_sources, 'hand.c', 'forge.c', 'parts.c', 'cuts.c', 'tale.c', 'load.c',
   'actor.c', 'caller.c', 'divide.c', 'durable.c', 'follower.c', 'health.c', 'scar.c', 'rejoin.c', 'rescue.c', 'sick.c', 'trips.c', 'upgrade.c',

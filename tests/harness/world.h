@@ -113,6 +113,11 @@ struct net_sim;
 struct state;
 struct world;
 
+/* A new cluster of three (tools/common/shipped.h). Begin with it, and name only what you change. */
+struct world_config world_shipped(void);
+/* The same as a pair with a witness, as in docs/operating/pairs.md. */
+struct world_config world_shipped_pair(void);
+
 struct world *world_create(const struct world_config *config);
 void world_destroy(struct world *world);
 

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The worlds that users run: a new cluster of three, and the manual's pair.
+ */
+#include <string.h>
+
+#include "engine/seal/seal.h"
+#include "tests/harness/world.h"
+#include "tools/common/shipped.h"
+
+#define NS_PER_MS UINT64_C(1000000)
+
+struct world_config world_shipped(void)
+{
+    const bool is_on_disk = strcmp(SHIPPED_DURABILITY, "disk") == 0;
+    return (struct world_config){.nodes = SHIPPED_REPLICAS,
+        .replicas = SHIPPED_REPLICAS,
+        .claim = TORC_CLAIM_SPREAD,
+        .class = {.min_members = SHIPPED_MIN_MEMBERS,
+            .durability = is_on_disk ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY},
+        .max_lag_ns = strcmp(SHIPPED_MAX_LAG, "auto") == 0 ? WORLD_MAX_LAG_AUTO : 0,
+        .protect = strcmp(SHIPPED_PROTECT, "sign") == 0 ? SEAL_SIGN : SEAL_NONE,
+        .heartbeat_ns = SHIPPED_HEARTBEAT_MS * NS_PER_MS,
+        .lease_ns = SHIPPED_LEASE_MS * NS_PER_MS};
+}
+
+struct world_config world_shipped_pair(void)
+{
+    struct world_config config = world_shipped();
+    config.replicas = 2;
+    config.witness = 3;
+    config.class.min_members = 1;
+    return config;
+}

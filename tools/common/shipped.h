@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The settings of a new cluster: those of the package's file, with the default timers. The
+ * simulator, the labs and the benchmarks begin with them, and name only what they change. The test
+ * `shipped` fails if they differ from what torcd makes of debian/torc.yaml.
+ *
+ * tools/lab and tests/lab/shipped.py read this file too, so each value stays a plain literal.
+ */
+#ifndef COMMON_SHIPPED_H
+#define COMMON_SHIPPED_H
+
+#define SHIPPED_REPLICAS     3
+#define SHIPPED_MIN_MEMBERS  2
+#define SHIPPED_MAX_LAG      "auto"
+#define SHIPPED_DURABILITY   "disk"
+#define SHIPPED_PROTECT      "sign"
+#define SHIPPED_HEARTBEAT_MS 40
+#define SHIPPED_LEASE_MS     400
+
+#endif
