@@ -44,6 +44,8 @@ void worker_grant(struct worker *worker)
     /* F2: whoever has waited for this node's lease has then waited for its read leases, too. */
     const bool may_grant = chains->lease && worker->clock_ns + lasts_ns < worker->lease.until_ns;
     worker->links.grants_until = may_grant ? grants->at + lasts_ns + stride_ns : 0;
+    const uint64_t last_grant_ns = worker->clock_ns + (grants->decide_ns - chains->now_ns);
+    TORC_ASSERT(!may_grant || last_grant_ns + worker->ring->read_lease_ns < worker->lease.until_ns);
 }
 
 void worker_grants_stop(struct worker *worker)
@@ -60,6 +62,21 @@ static bool is_full_member(const struct ring *ring, uint32_t place, struct ring_
     return false;
 }
 
+/* Returns where `next` has the chain that `ring` has at `place`, or RING_NO_PLACE. */
+static uint32_t place_in(const struct ring *next, const struct ring *ring, uint32_t place)
+{
+    const struct ring_class *class = ring_class_of(ring, place);
+    return ring_place(next, class->number, place - class->first);
+}
+
+/* Returns NULL if the worker has no link to that peer. */
+static struct link_lease *lease_of(const struct worker *worker, struct ring_replica peer)
+{
+    const uint32_t link =
+        worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
+    return link == WORKER_NO_LINK ? NULL : &worker->vnodes.chains.link[link].lease;
+}
+
 /* Marks the links to the full members that the next ring takes out of this worker's chains. It goes
  * by the rings, since a worker also grants for a chain that has found no slot yet. */
 static void mark_leavers(struct worker *worker, const struct ring *next)
@@ -69,19 +86,37 @@ static void mark_leavers(struct worker *worker, const struct ring *next)
     for (uint32_t place = 0; place < ring->partitions; place++) {
         if (!is_full_member(ring, place, self))
             continue;
-        const struct ring_class *class = ring_class_of(ring, place);
-        const uint32_t next_place = ring_place(next, class->number, place - class->first);
+        const uint32_t next_place = place_in(next, ring, place);
         for (uint8_t i = 0; i < ring->chain_length[place]; i++) {
             const struct ring_replica peer = ring_chain(ring, place)[i];
             if (is_full_member(next, next_place, peer))
                 continue;
-            const uint32_t link =
-                worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
+            struct link_lease *lease = lease_of(worker, peer);
             const enum link_leave leave = ring->leaver[place] == i + 1 ? LINK_LEAVES_WITH_THIS_RING
                                                                        : LINK_LEAVES_WITH_NEXT_RING;
             /* If the peer leaves several chains, the later ring counts. */
-            if (link != WORKER_NO_LINK && worker->vnodes.chains.link[link].lease.leave < leave)
-                worker->vnodes.chains.link[link].lease.leave = (uint8_t)leave;
+            if (lease != NULL && lease->leave < leave)
+                lease->leave = (uint8_t)leave;
+        }
+    }
+}
+
+/* F3, just before the worker adopts `next`: nobody whom that ring takes out of a chain can still
+ * read there on this worker's promise. This does not rely on the marks on the links. */
+static void assert_promises_kept(const struct worker *worker, const struct ring *next)
+{
+    const struct ring *ring = worker->ring;
+    const struct ring_replica self = {worker_self(worker, ring), worker->number};
+    for (uint32_t place = 0; place < ring->partitions; place++) {
+        if (!is_full_member(ring, place, self))
+            continue;
+        for (uint8_t i = 0; i < ring->chain_length[place]; i++) {
+            const struct ring_replica peer = ring_chain(ring, place)[i];
+            const struct link_lease *lease = lease_of(worker, peer);
+            const struct ring *ends_reads = ring->leaver[place] == i + 1 ? ring : next;
+            TORC_ASSERT(lease == NULL || worker->grants.at >= lease->granted_until ||
+                        lease->peer_epoch >= ends_reads->epoch ||
+                        is_full_member(next, place_in(next, ring, place), peer));
         }
     }
 }
@@ -118,6 +153,8 @@ bool worker_keeps_ring(struct worker *worker, const struct ring *next)
         grants->probe_ns = chains->now_ns + worker->links.lease_ns / STRIDES / 2;
     if (keeps && grants->probe_ns < chains->burst->wake_ns)
         chains->burst->wake_ns = grants->probe_ns;
+    if (!keeps)
+        assert_promises_kept(worker, next);
     return keeps;
 }
 

@@ -45,6 +45,7 @@ void chain_commit(struct chain_set *set, uint32_t vnode)
     if (committed <= chain->committed)
         return;
     TORC_ASSERT(committed <= chain->log.last);
+    TORC_ASSERT(chain_is_open(chain)); /* F3: its predecessor has sent SYNC in this chain epoch */
     chain->committed = committed;
     if (!chain_is_head(chain))
         chain_list(set, chain, CHAIN_UP);

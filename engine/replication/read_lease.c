@@ -58,6 +58,18 @@ bool read_lease_suffices(const struct vnode_set *set, uint32_t vnode)
     return set->chains.now_ns < end_ns(set, vnode, best_grantor(set, vnode));
 }
 
+/* F1, for a read lease on which a read is answered. Its grantor had the chain's present epoch, and
+ * it counts from no later than this worker's last timed packet. A link that has been dead since
+ * then no longer knows that time. */
+static void assert_in_force(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct link *link = &set->chains.link[set->vnode[vnode].grantor];
+    TORC_ASSERT(link->lease.epoch >= set->chains.chain[vnode].epoch);
+    TORC_ASSERT(link->lease.epoch <= set->ring->epoch);
+    TORC_ASSERT(link->timing.sent_ns == 0 ||
+                link->lease.half_ns <= link->timing.sent_ns + set->ring->read_lease_ns / 2);
+}
+
 __attribute__((noinline)) bool read_lease_renew(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
@@ -66,6 +78,8 @@ __attribute__((noinline)) bool read_lease_renew(struct vnode_set *set, uint32_t 
     state->grantor = best_grantor(set, vnode);
     const uint64_t now_ns = set->chains.now_ns, until_ns = end_ns(set, vnode, state->grantor);
     const uint64_t half_ns = set->ring->read_lease_ns / 2;
+    if (now_ns < until_ns)
+        assert_in_force(set, vnode);
     if (now_ns + half_ns < until_ns)
         return true;
     /* One grantor is asked at a time. The next one has its turn if that is slow, or has refused. */

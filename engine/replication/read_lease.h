@@ -30,8 +30,10 @@ bool read_lease_renew(struct vnode_set *set, uint32_t vnode);
 static inline bool read_lease_use(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    if (state->reads_need == VNODE_NEEDS_LEASE)
+    if (state->reads_need == VNODE_NEEDS_LEASE) {
+        TORC_ASSERT(set->ring->read_lease_ns == 0 || set->chains.chain[vnode].length < 3); /* F1 */
         return true;
+    }
     if (TORC_LIKELY(state->reads_need == VNODE_NEEDS_READ_LEASE)) {
         const struct link_lease *lease = &set->chains.link[state->grantor].lease;
         if (TORC_LIKELY(set->chains.now_ns < lease->half_ns &&
