@@ -3,13 +3,13 @@
  * Backup files, as docs/internals/storage.md describes them: written block by block, and read to
  * verify or restore them.
  *
- *   head | origin | bucket ... | accounts | records, commit or gap ... | moments ... | end
+ *   head | origin | bucket ... | accounts | records, commit or gap ... | members | moments | end
  *
  * A *section* is the records of one partition at one moment. In version 1 its blocks follow each
  * other. In version 2 they may be written as they arrive, between those of other sections. They
  * then have the section's number, and count only if a COMMIT block with that number follows.
  *
- * Origin, accounts and moments exist from level 5 on. backup_chain.h explains increments.
+ * Origin, accounts, members and moments exist from level 5 on. backup_chain.h explains increments.
  */
 #ifndef BACKUP_BACKUP_H
 #define BACKUP_BACKUP_H
@@ -23,6 +23,7 @@
 #include "engine/ring/ring.h"
 #include "engine/wire/messages.h"
 #include "lib/backup/items.h"
+#include "lib/backup/members.h"
 
 #define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
 #define BACKUP_BODY_MAX (UINT32_C(1) << 20)
@@ -45,6 +46,8 @@ enum backup_kind {
     BACKUP_CHANGES = 9,   /* as ITEMS, with records of home buckets that have lost keys */
     BACKUP_MOMENTS = 10,  /* some struct backup_moment, by rising class and number */
     BACKUP_ACCOUNTS = 11, /* some struct account */
+    /* As CHANGES, with lists (home_list.h). Releases without this kind would drop the survivors */
+    BACKUP_SURVIVORS = 12,
 };
 
 /* Little-endian, packed; what is reserved is 0. */
@@ -141,6 +144,10 @@ struct WIRE_PACKED backup_partition {
     uint32_t number;
 };
 
+/* A section with this partition number has rows of struct backup_member as its values. It gets no
+ * COMMIT, so release 0.5 passes over it. */
+#define BACKUP_MEMBERS_PARTITION UINT32_MAX
+
 /* Why partitions are not in the file as they were at one moment of the backup. */
 enum backup_reason {
     BACKUP_FINE = 0,
@@ -180,11 +187,11 @@ struct WIRE_PACKED backup_end {
 
 /* What some blocks of records have. */
 struct backup_tally {
-    uint64_t keys, value_bytes, collections;
+    uint64_t keys, value_bytes, collections, survivors;
     uint64_t highest; /* version */
 };
 
-/* Counts the records of a block of RECORDS, ITEMS or CHANGES. False: they are malformed. */
+/* Counts the records of a block of that kind. False: they are malformed. */
 bool backup_tally_add(struct backup_tally *tally, uint16_t kind, struct torc_bytes records);
 
 struct backup_moments {
@@ -212,6 +219,7 @@ struct backup_summary {
     bool has_origin;
     struct backup_origin origin;
     struct backup_moments moments;
+    struct backup_members members; /* sorted. A writer's caller sets them before backup_finish */
     uint32_t accounts;
     struct account account[ACCOUNTS_MAX];
 };

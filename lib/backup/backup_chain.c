@@ -56,6 +56,7 @@ static bool add_section(
     struct backup_chain *chain, uint16_t age, const struct backup_section *section)
 {
     const struct backup_extent *extent = chain->reader[age].extent;
+    chain->merge.survivors += section->tally.survivors;
     for (uint32_t i = section->first; i != BACKUP_NO_EXTENT; i = extent[i].next)
         if (!merge_add(
                 &chain->merge, (struct merge_chunk){.at = i, .bytes = extent[i].bytes, .age = age}))
@@ -115,6 +116,10 @@ static bool copy_description(struct backup_chain *chain)
     writer->partitions = file->end.partitions;
     writer->ended_ms = file->end.ended_ms;
     writer->is_torn = file->end.is_torn != 0;
+    const struct torc_bytes members = {
+        file->members.item, file->members.count * sizeof *file->members.item};
+    if (!backup_members_add(&writer->summary.members, members))
+        return BACKUP_NO_MEMORY(writer->job);
     bool fine =
         backup_write_block(writer, BACKUP_HEAD, &head, sizeof head) &&
         (!file->has_origin || backup_write_origin(writer,

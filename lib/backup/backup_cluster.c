@@ -21,6 +21,7 @@
 #include "lib/backup/backup_counts.h"
 #include "lib/backup/backup_source.h"
 #include "lib/backup/backup_spool.h"
+#include "lib/backup/home_list.h"
 #include "lib/backup/parents.h"
 #include "lib/client/client_host.h"
 
@@ -52,10 +53,14 @@ struct cluster {
     struct torc_client *other_client[TORC_BACKUP_THREADS_MAX - 1]; /* of further threads */
     uint32_t other_clients;
     enum route route;
-    uint64_t read_bytes;
+    _Atomic uint64_t read_bytes;
     const struct frozen_scan *scan; /* that is running, or NULL */
     uint64_t reported_steps; /* of the first round; a failed attempt does not take them back */
     struct backup_stream stream[TORC_PARTITIONS_MAX]; /* by partition of the group */
+    struct home_packer packer[TORC_PARTITIONS_MAX];   /* likewise */
+    bool names_survivors;                             /* instead of saving them again */
+    /* Before this round read each group. The file has those of the last round that was kept. */
+    struct backup_members members;
 
     struct backup_spool *spool; /* NULL: records go to the file at once */
     uint64_t spooled_keys;
@@ -219,10 +224,8 @@ static bool write_buckets(struct cluster *cluster)
 
 /* ---- keys ---- */
 
-/* Any thread may call it. */
-static bool take_partition(void *context, const struct frozen_partition *partition)
+static bool save_chunk(struct cluster *cluster, const struct frozen_partition *partition)
 {
-    struct cluster *cluster = context;
     struct backup_writer *writer = cluster->group.writer;
     struct backup_stream *stream = &cluster->stream[partition->number];
     const struct backup_partition where = {
@@ -241,12 +244,34 @@ static bool take_partition(void *context, const struct frozen_partition *partiti
     else if (fine && partition->ends)
         fine = backup_note_moment(
             writer, partition->job, where.bucket, frozen_moment_saved(partition));
-    cluster->read_bytes += partition->chunk.bytes;
     if (partition->ends && !cluster->is_repeated) {
         writer->partitions += partition->is_last;
         cluster->spooled_keys += cluster->route == ROUTE_SPOOL ? partition->keys : 0;
     }
     pthread_mutex_unlock(&writer->lock);
+    return fine;
+}
+
+/* Any thread may call it. */
+static bool take_partition(void *context, const struct frozen_partition *partition)
+{
+    static_assert(HOME_ENTRY_BYTES_MAX <= SCANNER_CHUNK_SPARE, "the spool takes a packed chunk");
+    struct cluster *cluster = context;
+    struct home_packer *packer = &cluster->packer[partition->number];
+    cluster->read_bytes += partition->chunk.bytes;
+    if (!cluster->names_survivors || partition->since == 0)
+        return save_chunk(cluster, partition);
+    if (partition->begins)
+        *packer = (struct home_packer){
+            .since = partition->since, .has_bucket = cluster->group.writer->summary.index};
+    uint8_t *records = malloc(partition->chunk.bytes + HOME_ENTRY_BYTES_MAX);
+    if (records == NULL)
+        return BACKUP_NO_MEMORY(partition->job);
+    struct frozen_partition packed = *partition;
+    packed.chunk = (struct torc_bytes){records, home_list_pack(packer, partition->chunk, records)};
+    packed.survivors = packer->survivors;
+    const bool fine = save_chunk(cluster, &packed);
+    free(records);
     return fine;
 }
 
@@ -315,6 +340,14 @@ static bool parent_has_group(const struct cluster *cluster)
     return true;
 }
 
+/* Returns the members that the chains had before the moments that this round continues. */
+static const struct backup_members *former_members(const struct cluster *cluster)
+{
+    return cluster->parent != NULL && !cluster->is_repeated
+               ? &cluster->parent->members
+               : &cluster->group.writer->summary.members;
+}
+
 /* Sets the moment of each partition since which this round asks for changes. */
 static void choose_moments(struct cluster *cluster, const struct ring_class *class)
 {
@@ -329,6 +362,11 @@ static void choose_moments(struct cluster *cluster, const struct ring_class *cla
     }
     if (cluster->spool != NULL)
         backup_spool_group(cluster->spool, cluster->group.bucket[0], class, cluster->since);
+    /* The scan would find this out, too, but only after it has read the changes. */
+    const struct ring *ring = client_ring_table(cluster->group.client);
+    for (uint32_t p = 0; p < class->partitions; p++)
+        if (!backup_members_have_stayed(former_members(cluster), ring, class->number, p))
+            cluster->since[p] = (struct frozen_moment){0};
 }
 
 static bool read_group(struct cluster *cluster)
@@ -342,6 +380,7 @@ static bool read_group(struct cluster *cluster)
             .records = true,
             .all_buckets = group->buckets > 1},
         .since = cluster->since,
+        .members = former_members(cluster),
         .crosses_epochs = group->writer->summary.has_origin,
         .gives_way = cluster->renew_ns != 0,
         .tick = cluster->renew_ns != 0 ? renew_pause : NULL,
@@ -370,6 +409,9 @@ static bool read_group(struct cluster *cluster)
         group->range[p] = ring_range_of(class, p);
     memset(group->reason, BACKUP_FINE, group->partitions);
     choose_moments(cluster, class);
+    if (frozen_has_items(group->client, group->client->bucket) &&
+        !backup_members_note(&cluster->members, client_ring_table(group->client), class))
+        return BACKUP_NO_MEMORY(cluster->job);
     cluster->scan = &scan;
     const bool fine = frozen_run(&scan) == 0;
     cluster->scan = NULL;
@@ -423,14 +465,30 @@ static bool read_counts(struct cluster *cluster, struct backup_counts *counts)
     return BACKUP_NO_MEMORY(cluster->job);
 }
 
+static void end_round(struct cluster *cluster, bool is_kept)
+{
+    struct backup_members *saved = &cluster->group.writer->summary.members;
+    if (cluster->spool != NULL)
+        backup_spool_end_round(cluster->spool, is_kept);
+    if (is_kept) {
+        const struct backup_members outdated = *saved;
+        backup_members_sort(&cluster->members);
+        *saved = cluster->members;
+        cluster->members = outdated;
+    }
+    backup_members_free(&cluster->members);
+}
+
 /* Reads all groups, and then the counts again. A repeated round that lacks a partition is dropped.
- * Sets *bytes to what the round has added to the spool. */
+ * Sets *bytes to what the round has read. */
 static bool read_round(struct cluster *cluster, uint64_t *bytes)
 {
+    const uint64_t read_before = cluster->read_bytes;
     cluster->has_unread = cluster->was_queued = false;
     bool fine = each_group(cluster, read_group);
     const bool is_kept = !cluster->is_repeated || !cluster->has_unread;
-    *bytes = cluster->spool != NULL ? backup_spool_end_round(cluster->spool, is_kept) : 0;
+    *bytes = cluster->read_bytes - read_before;
+    end_round(cluster, is_kept);
     cluster->is_repeated = true;
     if (fine && is_kept)
         fine = read_counts(cluster, &cluster->after);
@@ -632,6 +690,8 @@ bool backup_cluster(struct backup_writer *writer, struct torc_client *client)
     bool fine = cluster->options->since == NULL ||
                 backup_open_parent(&parent, writer, client_ring_table(client));
     cluster->parent = parent.summary;
+    cluster->names_survivors =
+        cluster->parent != NULL && client_ring_table(client)->level >= LEVEL_0_6;
     fine = fine && learn_account(cluster) && check_buckets(cluster) && read_cluster(cluster) &&
            backup_progress(writer->job, 1, 1, writer->summary.keys);
     backup_spool_destroy(cluster->spool);

@@ -186,6 +186,14 @@ static void add_extent(struct backup_reader *reader, struct backup_section *sect
             .next = BACKUP_NO_EXTENT};
 }
 
+static bool add_members(struct backup_summary *summary, struct torc_bytes records)
+{
+    for (struct item_record record; item_record_next(&records, &record);)
+        if (!backup_members_add(&summary->members, record.value))
+            return false;
+    return true;
+}
+
 static bool add_records(struct backup_reader *reader, uint64_t *keys)
 {
     const struct backup_block *block = &reader->block;
@@ -198,10 +206,13 @@ static bool add_records(struct backup_reader *reader, uint64_t *keys)
         return false;
     add_extent(reader, section);
     const uint64_t keys_before = section->tally.keys;
-    const bool is_sound = backup_tally_add(&section->tally, block->kind,
-        (struct torc_bytes){reader->body + sizeof where, block->bytes - sizeof where});
+    const struct torc_bytes records = {reader->body + sizeof where, block->bytes - sizeof where};
+    if (!backup_tally_add(&section->tally, block->kind, records))
+        return false;
+    if (where.number == BACKUP_MEMBERS_PARTITION && block->section != 0)
+        return add_members(reader->summary, records);
     *keys += section->tally.keys - keys_before;
-    return is_sound;
+    return true;
 }
 
 /* Notes the block that was read last, and adds its keys to *keys. False: it is malformed, or of an
@@ -214,7 +225,7 @@ static bool add_block(struct backup_reader *reader, uint64_t *keys)
         return false;
     if (block->kind == BACKUP_RECORDS || block->kind == BACKUP_ITEMS)
         return add_records(reader, keys);
-    if (block->kind == BACKUP_CHANGES)
+    if (block->kind == BACKUP_CHANGES || block->kind == BACKUP_SURVIVORS)
         return backup_is_increment(&reader->summary->head) && add_records(reader, keys);
     if (block->kind == BACKUP_BUCKET || block->kind == BACKUP_ACCOUNTS || block->kind == BACKUP_GAP)
         add_extent(reader, &reader->description);
@@ -262,6 +273,7 @@ static bool check(struct backup_reader *reader, struct backup_summary *summary)
     if (!reader->ended)
         return false;
     keep_committed(reader);
+    backup_members_sort(&summary->members);
     free(reader->body);
     reader->body = NULL;
     if (summary->keys != end->keys || summary->value_bytes != end->value_bytes ||

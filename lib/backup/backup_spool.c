@@ -27,6 +27,7 @@ struct span {
 
 struct pass {
     struct span chunks;
+    uint64_t survivors;
     struct backup_moment moment; /* `since` is that of the partition's oldest pass */
     uint32_t before;             /* the pass whose changes it has; NO_PASS: it is the oldest */
     uint32_t group;
@@ -37,7 +38,7 @@ struct backup_spool {
     struct backup_writer *writer;
     int file;
     char path[PATH_MAX];
-    uint64_t bytes, round_at;
+    uint64_t bytes;
     struct chunk_link *link;
     uint64_t links, link_capacity;
     struct span open[TORC_PARTITIONS_MAX]; /* of each partition that is being read */
@@ -156,6 +157,7 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     if (!partition->ends)
         return true;
     struct pass pass = {.chunks = spool->open[partition->number],
+        .survivors = partition->survivors,
         .moment = frozen_moment_saved(partition),
         .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
         .group = spool->group,
@@ -178,17 +180,14 @@ static void free_outdated(struct backup_spool *spool)
         (void)fallocate(spool->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)first);
 }
 
-uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept)
+void backup_spool_end_round(struct backup_spool *spool, bool is_kept)
 {
-    const uint64_t bytes = spool->bytes - spool->round_at;
-    spool->round_at = spool->bytes;
     if (is_kept) {
         spool->kept = spool->kept_end;
         spool->kept_end = spool->passes;
         free_outdated(spool);
     }
     spool->passes = spool->kept_end;
-    return bytes;
 }
 
 /* ---- the merge ---- */
@@ -205,6 +204,8 @@ static bool merge_partition(const struct backup_spool *spool, struct merge *merg
     const struct pass *pass = spool->pass;
     const struct backup_moment moment = pass[latest].moment;
     uint16_t age = 0;
+    for (uint32_t k = latest; pass[k].before != NO_PASS; k = pass[k].before)
+        merge->survivors += pass[k].survivors;
     for (uint32_t k = latest; k != NO_PASS; k = pass[k].before, age++)
         for (uint64_t i = pass[k].chunks.at; i < pass[k].chunks.end; i = spool->link[i].next)
             if (!merge_add(merge, (struct merge_chunk){.at = spool->link[i].offset,

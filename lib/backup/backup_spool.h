@@ -25,8 +25,8 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
 /* Instead of reading a group again: keeps its passes for this round, too. */
 bool backup_spool_repeat(struct backup_spool *spool, uint32_t group);
 
-/* Ends a round, and returns its bytes. Only one that is kept replaces the round before. */
-uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept);
+/* Ends a round. Only one that is kept replaces the round before. */
+void backup_spool_end_round(struct backup_spool *spool, bool is_kept);
 
 /* Writes the records of the last round that was kept. */
 bool backup_spool_write(struct backup_spool *spool);

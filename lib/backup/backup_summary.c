@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/backup/backup.h"
+#include "lib/backup/home_list.h"
 
 struct reason {
     const char *name, *text;
@@ -159,13 +160,24 @@ static bool add_accounts(struct backup_summary *summary, const uint8_t *body, ui
     return bytes == 0;
 }
 
+static bool count_survivors(
+    struct backup_tally *tally, uint16_t kind, const struct item_record *record)
+{
+    struct home_reader reader = home_list_read(record);
+    if (kind != BACKUP_SURVIVORS)
+        return kind == BACKUP_CHANGES && record->value.bytes == 0;
+    while (home_list_next(&reader))
+        tally->survivors += reader.entry.version != 0;
+    return !reader.is_malformed;
+}
+
 bool backup_tally_add(struct backup_tally *tally, uint16_t kind, struct torc_bytes records)
 {
     if (records.bytes == 0)
         return false;
     for (struct item_record record; item_record_next(&records, &record);) {
         const bool is_of_tree = record.kind == KV_KIND_COLLECTION || record.kind == KV_KIND_PAGE;
-        if (kind == BACKUP_CHANGES && item_record_is_home(&record))
+        if (item_record_is_home(&record) && count_survivors(tally, kind, &record))
             continue;
         if (!record.is_item ||
             (record.kind != KV_KIND_STRING && !(is_of_tree && kind != BACKUP_RECORDS)))
@@ -218,6 +230,7 @@ void backup_summary_free(struct backup_summary *summary)
     summary->gaps = NULL;
     free(summary->moments.item);
     summary->moments = (struct backup_moments){0};
+    backup_members_free(&summary->members);
 }
 
 /* ---- what is missing ---- */

@@ -18,6 +18,7 @@
 #define CRC_FROM      offsetof(struct backup_block, version)
 #define PART_BYTES    32768u /* of a value, in one record */
 #define BLOCK_MOMENTS 8192u
+#define BLOCK_MEMBERS 2048u
 
 static bool say_foreign(struct backup_job *job)
 {
@@ -73,7 +74,7 @@ static bool append(struct backup_writer *writer, enum backup_kind kind,
     struct backup_block block = {.version = stream != NULL ? BACKUP_INTERLEAVED : BACKUP_IN_ORDER,
         .kind = (uint16_t)kind,
         .bytes = (uint32_t)(body[0].bytes + body[1].bytes)};
-    TORC_ASSERT(block.bytes <= BACKUP_BODY_MAX && (stream == NULL || writer->part != NULL));
+    TORC_ASSERT(block.bytes <= BACKUP_BODY_MAX);
     pthread_mutex_lock(&writer->lock);
     const uint64_t at = writer->bytes;
     writer->bytes += sizeof block + block.bytes;
@@ -238,6 +239,8 @@ static bool is_saved(const struct backup_writer *writer, const struct item_recor
 /* Returns the kind that a block must have to take this record, too. */
 static enum backup_kind kind_with(enum backup_kind kind, const struct item_record *record)
 {
+    if (kind == BACKUP_SURVIVORS || (!record->is_item && record->value.bytes != 0))
+        return BACKUP_SURVIVORS;
     if (kind == BACKUP_CHANGES || !record->is_item)
         return BACKUP_CHANGES;
     return record->kind != KV_KIND_STRING ? BACKUP_ITEMS : kind;
@@ -264,6 +267,7 @@ bool backup_stream_add(struct backup_writer *writer, struct backup_job *job,
     uint8_t *saved = (uint8_t *)records.data;
     size_t bytes = 0;
     enum backup_kind kind = BACKUP_RECORDS;
+    TORC_ASSERT(writer->part != NULL);
     for (struct item_record record; item_record_next(&records, &record);) {
         if (!is_saved(writer, &record))
             continue;
@@ -364,6 +368,28 @@ bool backup_note_moment(struct backup_writer *writer, struct backup_job *job, ui
     return backup_moments_add(&writer->moments, &moment) || BACKUP_NO_MEMORY(job);
 }
 
+static bool write_members(struct backup_writer *writer)
+{
+    const struct backup_members *members = &writer->summary.members;
+    struct backup_stream uncommitted = {0};
+    struct WIRE_PACKED {
+        struct backup_partition where;
+        struct kv_record record;
+        char key;
+    } head = {.where.number = BACKUP_MEMBERS_PARTITION, .record.key_bytes = 1, .key = 'm'};
+    if (!writer->summary.has_origin)
+        return true;
+    for (uint32_t first = 0; first < members->count; first += BLOCK_MEMBERS) {
+        const uint32_t left = members->count - first;
+        const size_t bytes = (left < BLOCK_MEMBERS ? left : BLOCK_MEMBERS) * sizeof *members->item;
+        head.record.value_bytes = head.record.bytes = (uint16_t)bytes;
+        if (!append(writer, BACKUP_RECORDS, &uncommitted,
+                (struct torc_bytes[2]){{&head, sizeof head}, {members->item + first, bytes}}))
+            return backup_say_unwritten(writer, writer->job);
+    }
+    return true;
+}
+
 static bool write_moments(struct backup_writer *writer)
 {
     struct backup_moments *moments = &writer->moments;
@@ -387,7 +413,7 @@ bool backup_finish(struct backup_writer *writer)
             "no partition can be read, so no backup was written%s",
             is_offline ? "" : "; --data-dir reads the disks of stopped nodes");
     }
-    if (!flush(writer) || !write_moments(writer))
+    if (!flush(writer) || !write_members(writer) || !write_moments(writer))
         return false;
     const struct backup_end end = {.keys = summary->keys,
         .value_bytes = summary->value_bytes,

@@ -213,20 +213,26 @@ static bool awaits_ring(struct torc_client *client, uint64_t epoch, uint64_t tim
  * True if the partition's state at `now` has grown from that at `then`. A snapshot has only
  * committed entries, and a chain keeps these through all its changes, unless it loses data. Each
  * loss is in the ring before the chain serves again. A chain that may have lost data unnoticed
- * (rule 10e) moves to a new era.
+ * (rule 10e) moves to a new era. The ring cannot tell of disks that were set back, but the chain's
+ * members do.
  */
-static bool descends_from(
-    const struct run *run, struct frozen_moment now, struct frozen_moment then)
+static bool descends_from(const struct run *run, uint32_t number, struct frozen_moment now)
 {
+    const struct frozen_scan *scan = run->scan;
+    const struct frozen_moment then = scan->since[number];
     struct torc_client *client = run->scanner.client;
     if (now.range != then.range) /* a split moves keys away without removing them */
         return false;
+    if (now.chain_epoch != then.chain_epoch &&
+        (!scan->crosses_epochs || now.chain_epoch < then.chain_epoch ||
+            !awaits_ring(client, now.chain_epoch, scan->scan.timeout_ns)))
+        return false;
+    const struct ring_class *class = client_bucket_class(client, run->scanner.bucket);
+    if (class == NULL || !backup_members_have_stayed(
+                             scan->members, client_ring_table(client), class->number, number))
+        return false;
     if (now.chain_epoch == then.chain_epoch)
         return true;
-    if (!run->scan->crosses_epochs || now.chain_epoch < then.chain_epoch ||
-        !awaits_ring(client, now.chain_epoch, run->scan->scan.timeout_ns) ||
-        client_bucket_class(client, run->scanner.bucket) == NULL)
-        return false;
     return torc_client_loss_epoch(client, run->scanner.bucket) <= then.chain_epoch &&
            now.version / WIRE_ERA_VERSIONS == then.version / WIRE_ERA_VERSIONS;
 }
@@ -237,8 +243,7 @@ static bool continues(
     const struct run *run, const struct frozen_partition *partition, uint64_t since)
 {
     return partition->since == 0 ||
-           (partition->since == since &&
-               descends_from(run, partition->moment, run->scan->since[partition->number]));
+           (partition->since == since && descends_from(run, partition->number, partition->moment));
 }
 
 /* Call after the last batch of a moment. False: what was read is of no use. */

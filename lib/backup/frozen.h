@@ -27,6 +27,7 @@ struct frozen_partition {
     uint16_t bucket; /* that the scan named */
     bool is_last;    /* false: it was divided meanwhile, and another part will come */
     uint64_t keys;
+    uint64_t survivors;          /* 0, unless the caller has packed the chunks (home_list.h) */
     struct frozen_moment moment; /* its version is 0 unless it has items */
     uint64_t since;              /* not 0: it has only the changes since that version */
     struct torc_bytes chunk;     /* the next whole records, or keys */
@@ -56,7 +57,8 @@ struct frozen_scan {
     /* With `scan.records`, collections come as their roots and pages. By partition, this has the
      * moments since which changes are wanted, or 0 for all items; NULL: all are 0. */
     const struct frozen_moment *since;
-    bool crosses_epochs;  /* the cluster has noted every loss since these moments */
+    const struct backup_members *members; /* that the chains had before these moments */
+    bool crosses_epochs;                  /* the cluster has noted every loss since these moments */
     bool needs_no_values; /* then an item may come as one record without its value */
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);

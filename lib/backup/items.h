@@ -53,7 +53,7 @@ struct item_record {
     struct torc_bytes whole; /* the record as it is stored */
 };
 
-/* True for the record of a home bucket that has lost a key (engine/store/kv/kv_scan_changes.h). */
+/* True for a record of home buckets that have lost keys (home_list.h). */
 static inline bool item_record_is_home(const struct item_record *record)
 {
     return record->head.key_bytes == 0 && record->head.from < record->head.value_bytes;

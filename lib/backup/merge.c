@@ -4,15 +4,17 @@
 #include <stdlib.h>
 
 #include "engine/store/kv/kv_scan_changes.h"
+#include "lib/backup/home_list.h"
 #include "lib/backup/item_table.h"
 
-#define NO_SLICE     UINT32_MAX
-#define TABLE_FACTOR 4u /* bytes in `later` per byte of records, at most */
-#define LEAF_HOMES   65536u
-#define SIZES_MAX    256u /* of indexes; only a forged file has more, to use up the memory */
+#define NO_SLICE       UINT32_MAX
+#define TABLE_FACTOR   4u  /* bytes in `later` per byte of records, at most */
+#define SURVIVOR_BYTES 96u /* of each one in its table, at most */
+#define LEAF_HOMES     65536u
+#define SIZES_MAX      256u /* of indexes; only a forged file has more, to use up the memory */
 
-/* The home buckets of which a pass has all items. Members may have indexes of different sizes, so
- * there is one of these for each size. */
+/* The home buckets of which a pass has or names all items. Members may have indexes of different
+ * sizes, so there is one of these for each size. */
 struct complete_homes {
     struct complete_homes *next;
     uint32_t homes;
@@ -25,11 +27,13 @@ struct merging {
     struct backup_partition where;
     enum merge_result result;
     struct complete_homes *complete;
-    struct item_table later; /* the slice's items in the passes so far, without values */
-    uint16_t oldest;         /* age */
+    struct item_table later;     /* the slice's items in the passes so far, without values */
+    struct item_table survivors; /* of the slice, by the latest pass that lists their home */
+    uint16_t oldest;             /* age */
     uint32_t slice, slices;
-    uint32_t item_slice; /* of the present item */
-    bool skips;          /* the parts of the present item */
+    uint32_t item_slice;   /* of the present item */
+    bool skips;            /* the parts of the present item */
+    struct home_list kept; /* what the result gets of the present list */
 };
 
 bool merge_add(struct merge *merge, struct merge_chunk chunk)
@@ -45,12 +49,21 @@ bool merge_add(struct merge *merge, struct merge_chunk chunk)
     return true;
 }
 
+/* Notes that the merge of these slices must read the chunk. */
+static void note_slices(
+    const struct merging *merging, struct merge_chunk *chunk, uint32_t first, uint32_t last)
+{
+    if (merging->slice == 0 && first < chunk->first_slice)
+        chunk->first_slice = first;
+    if (merging->slice == 0 && last >= chunk->end_slice)
+        chunk->end_slice = last + 1;
+}
+
 /* ---- home buckets ---- */
 
-/* Returns the entry of a record's home bucket. NULL: there is no memory. */
-static uint16_t *entry_of(struct merging *merging, const struct kv_record *record)
+/* Returns the place of a home bucket in its leaf. NULL: there is no memory. */
+static uint16_t *latest_pass_of(struct merging *merging, uint32_t homes, uint32_t home)
 {
-    const uint32_t homes = record->value_bytes;
     struct complete_homes *of = merging->complete;
     uint32_t sizes = 0;
     for (; of != NULL && of->homes != homes; of = of->next)
@@ -64,31 +77,77 @@ static uint16_t *entry_of(struct merging *merging, const struct kv_record *recor
         of->next = merging->complete;
         merging->complete = of;
     }
-    uint16_t **leaf = &of->leaf[record->from / LEAF_HOMES];
+    uint16_t **leaf = &of->leaf[home / LEAF_HOMES];
     if (*leaf == NULL)
         *leaf = calloc(LEAF_HOMES, sizeof **leaf);
-    return *leaf != NULL ? *leaf + record->from % LEAF_HOMES : NULL;
+    return *leaf != NULL ? *leaf + home % LEAF_HOMES : NULL;
 }
 
-static bool merge_home(struct merging *merging, uint16_t age, const struct item_record *record)
+/* Returns the survivor's key in its table, which points into `entry`. */
+static struct item_name survivor_name(const struct home_entry *entry)
+{
+    return (struct item_name){
+        .key = {entry, offsetof(struct home_entry, index) + sizeof entry->index}};
+}
+
+/* Returns the slice in which a home bucket begins. */
+static uint32_t slice_of_home(const struct merging *merging, uint32_t homes, uint32_t home)
+{
+    return (uint32_t)((uint64_t)home * merging->slices / homes);
+}
+
+/* A survivor's hash is not known, so it belongs to each slice that its home bucket touches. */
+static bool note_survivor(
+    struct merging *merging, struct merge_chunk *chunk, const struct home_entry *entry)
+{
+    const uint32_t first = slice_of_home(merging, entry->homes, entry->home);
+    const uint32_t last = slice_of_home(merging, entry->homes, entry->home + 1);
+    note_slices(merging, chunk, first, last);
+    return merging->slice < first || merging->slice > last ||
+           item_table_add(&merging->survivors, survivor_name(entry), 0) != NULL;
+}
+
+/* Of the passes that list a home bucket, only the latest counts: an item that has survived until
+ * then has survived the earlier ones, too. */
+static bool merge_homes(
+    struct merging *merging, struct merge_chunk *chunk, const struct item_record *record)
 {
     struct backup_writer *writer = merging->merge->writer;
-    uint16_t *entry = entry_of(merging, &record->head);
-    if (entry == NULL)
-        return BACKUP_NO_MEMORY(writer->job);
-    if (*entry != 0)
-        return true;
-    *entry = age + 1;
-    return merging->result == MERGE_ALL_ITEMS ||
-           backup_write_records(writer, merging->where, record->whole);
+    struct home_reader reader = home_list_read(record);
+    struct home_list *kept = &merging->kept;
+    const struct home_entry *entry = &reader.entry;
+    kept->newest = reader.newest;
+    do {
+        uint16_t *latest = latest_pass_of(merging, entry->homes, entry->home);
+        if (latest == NULL)
+            return BACKUP_NO_MEMORY(writer->job);
+        if (*latest != 0 && *latest != chunk->age + 1)
+            continue;
+        *latest = chunk->age + 1;
+        if (entry->version != 0 && chunk->age != merging->oldest &&
+            !note_survivor(merging, chunk, entry))
+            return BACKUP_NO_MEMORY(writer->job);
+        if (merging->result != MERGE_CHANGES || merging->slice != 0)
+            continue;
+        if (!home_list_takes(kept, *entry) &&
+            !backup_write_records(writer, merging->where, home_list_end(kept)))
+            return false;
+        home_list_add(kept, *entry);
+    } while (home_list_next(&reader));
+    if (reader.is_malformed)
+        return backup_say_foreign(writer);
+    return backup_write_records(writer, merging->where, home_list_end(kept));
 }
 
-static bool is_replaced_with_home(const struct merging *merging, uint16_t age, uint64_t hash)
+static bool is_replaced_with_home(
+    const struct merging *merging, uint16_t age, uint64_t hash, const struct kv_record *item)
 {
     for (const struct complete_homes *of = merging->complete; of != NULL; of = of->next) {
         const uint32_t home = kv_home_among(hash, of->homes);
         const uint16_t *leaf = of->leaf[home / LEAF_HOMES];
-        if (leaf != NULL && leaf[home % LEAF_HOMES] != 0 && leaf[home % LEAF_HOMES] <= age)
+        const struct home_entry entry = {of->homes, home, item->version, item->index};
+        if (leaf != NULL && leaf[home % LEAF_HOMES] != 0 && leaf[home % LEAF_HOMES] <= age &&
+            item_table_find(&merging->survivors, survivor_name(&entry)) == NULL)
             return true;
     }
     return false;
@@ -116,16 +175,13 @@ static bool merge_item(
         merging->item_slice = kv_home_among(hash, merging->slices);
         merging->skips = merging->item_slice != merging->slice ||
                          (merge->is_wanted != NULL && !merge->is_wanted(merge->context, record)) ||
-                         is_replaced_with_home(merging, chunk->age, hash) ||
+                         is_replaced_with_home(merging, chunk->age, hash, &record->head) ||
                          item_table_find(&merging->later, name) != NULL;
         if (!merging->skips && chunk->age != merging->oldest &&
             item_table_add(&merging->later, name, 0) == NULL)
             return BACKUP_NO_MEMORY(merge->writer->job);
     }
-    if (merging->slice == 0 && merging->item_slice < chunk->first_slice)
-        chunk->first_slice = merging->item_slice;
-    if (merging->slice == 0 && merging->item_slice >= chunk->end_slice)
-        chunk->end_slice = merging->item_slice + 1;
+    note_slices(merging, chunk, merging->item_slice, merging->item_slice);
     return merging->skips || backup_write_records(merge->writer, merging->where, record->whole);
 }
 
@@ -146,7 +202,7 @@ static bool merge_slice(struct merging *merging)
             if (record.is_item)
                 fine = merge_item(merging, chunk, &record);
             else if (item_record_is_home(&record))
-                fine = merge_home(merging, chunk->age, &record);
+                fine = merge_homes(merging, chunk, &record);
         }
         if (!fine)
             return false;
@@ -164,17 +220,18 @@ bool merge_write(struct merge *merge, struct backup_partition where, enum merge_
         .where = where,
         .result = result,
         .oldest = merge->chunk[merge->chunks - 1].age};
-    uint64_t changed_bytes = 0;
+    uint64_t table_bytes = merge->survivors * SURVIVOR_BYTES;
     bool fine = true;
     for (const struct merge_chunk *chunk = merge->chunk; chunk->age != merging.oldest; chunk++)
-        changed_bytes += chunk->bytes;
-    merging.slices =
-        1 + (uint32_t)(changed_bytes * TABLE_FACTOR / backup_memory_bytes(merge->writer->job));
+        table_bytes += (uint64_t)chunk->bytes * TABLE_FACTOR;
+    merging.slices = 1 + (uint32_t)(table_bytes / backup_memory_bytes(merge->writer->job));
     for (; fine && merging.slice < merging.slices; merging.slice++) {
         fine = merge_slice(&merging);
         item_table_clear(&merging.later);
+        item_table_clear(&merging.survivors);
     }
     free_homes(&merging);
     merge->chunks = 0;
+    merge->survivors = 0;
     return fine;
 }

@@ -4,11 +4,12 @@
  * changes since the pass before it. Passes are the rounds of one backup, or parts of several files.
  *
  * The merge reads the latest pass first. It leaves an item out if a later pass has the same item,
- * or has all items of its home bucket. That is how removed keys disappear.
+ * or lists its home bucket without naming it as a survivor (home_list.h). That is how removed keys
+ * disappear.
  *
- * It holds the keys of changed items in memory. If they may be too many, it takes one *slice* of
- * the hashes at a time. Nodes send items in the order of their hashes, so most chunks belong to one
- * slice, and are read at most twice.
+ * It holds the keys of changed items and the names of survivors in memory. If they may be too many,
+ * it takes one *slice* of the hashes at a time. Nodes send items in the order of their hashes, so
+ * most chunks belong to one slice, and are read at most twice.
  */
 #ifndef BACKUP_MERGE_H
 #define BACKUP_MERGE_H
@@ -34,6 +35,7 @@ struct merge {
 
     struct merge_chunk *chunk;
     uint32_t chunks;
+    uint64_t survivors; /* that the chunks name; the caller adds them up */
 };
 
 /* Add the latest pass first, and the chunks of each pass in their order. */

@@ -7,6 +7,7 @@ endif
 backup_sources = files('backup_cluster.c', 'backup_counts.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c',
   'backup_spool.c', 'backup_summary.c', 'backup_write.c', 'collection_read.c', 'frozen.c', 'item_table.c', 'items.c',
   'calls.c', 'chunk_queue.c', 'job.c', 'key_writer.c', 'restore.c', 'restore_buckets.c', 'restore_tables.c', 'stopped_node.c')
+backup_sources += files('home_list.c', 'members.c')
 backup_sources += files('lanes.c', 'put_batch.c', 'restore_keys.c', 'backup_chain.c', 'backup_output.c', 'merge.c', 'parents.c',
   'restore_accounts.c', 'restore_logs.c', 'selection.c')
 backup_deps = [table_dep, libtorc_dep, jansson, host_config_dep, host_storage_dep, disk_posix_dep]

@@ -21,7 +21,8 @@
 #define BURST_NS 2000000u
 
 #define BATCH_BYTES 131072u /* from which on a frozen lane hands its pieces over */
-static_assert(BATCH_BYTES + CLIENT_TRAIN_BYTES <= SCANNER_CHUNK_BYTES, "one more piece fits");
+static_assert(BATCH_BYTES + CLIENT_TRAIN_BYTES <= SCANNER_CHUNK_BYTES - SCANNER_CHUNK_SPARE,
+    "one more piece fits");
 
 struct scanner_path {
     uint32_t worker;

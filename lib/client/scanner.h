@@ -20,6 +20,7 @@ struct ring_class;
 
 #define SCANNER_LANES       64u     /* enough for any round trip */
 #define SCANNER_CHUNK_BYTES 524288u /* of a frozen batch, at most */
+#define SCANNER_CHUNK_SPARE 64u     /* of these stay free, for a caller that recodes the batch */
 
 /* What a lane reads: from `cursor` to the end of `range`, even if that is divided meanwhile. */
 struct scanner_part {

@@ -137,7 +137,7 @@ test('fuzz-table-input', fuzz_table_input, args: ['-max_total_time=3', '-max_len
 
 # Seeded by seeds.py. Each has its longest input, its dependencies, and by folder the sources that guide it.
 foreach name, target : {
-  'backup': [32768, [backup_dep], {'lib/backup': 'backup_chain backup_read backup_summary backup_write item_table items lanes merge'}],
+  'backup': [32768, [backup_dep], {'lib/backup': 'backup_chain backup_read backup_summary backup_write home_list item_table items lanes members merge'}],
   'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
     'state_chains state_classes state_divide state_eras state_image_read state_level state_members state_order state_plan ' +
     'state_holders state_lag state_level4 state_quotas state_recover state_settings state_transfers'}],

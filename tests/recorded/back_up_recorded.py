@@ -20,6 +20,7 @@ from open_recorded import is_right
 BUCKET, RECORDS, GAP, ITEMS = 2, 3, 5, 6
 EXPIRES, PAGE = 0x800, 0x4000
 INCOMPLETE = 5
+MEMBERS = b"\xff" * 4  # in place of a partition's number
 
 
 def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]]:
@@ -33,7 +34,7 @@ def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]
         if kind == BUCKET:
             names[struct.unpack_from("<H", body)[0]] = body[32:64].rstrip(b"\0").decode()
         at = 8
-        while kind in (RECORDS, ITEMS) and at < length:
+        while kind in (RECORDS, ITEMS) and body[4:8] != MEMBERS and at < length:
             version, _, start, key_bytes, part, bucket = struct.unpack_from("<QIIHHH", body, at)
             at += 24
             if start == 0:
