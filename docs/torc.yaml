@@ -24,7 +24,8 @@ trust_clock: true             # Default. With false, all replicas confirm each r
                               # that may be paused or migrated (docs/operating/clocks.md). Needs level 5.
 
 cluster:                      # Give all nodes the same settings here. Those that form a new cluster must list the members in the
-                              # same order.
+                              # same order. The cluster stores some of them, and changes those only
+                              # when all files agree (docs/operating/settings.md).
   name: lab                   # Required. Letters, digits, dots, hyphens and underscores. Nodes with another name belong to
                               # another cluster.
   partitions: auto            # Required. The partitions of a new cluster: 1 to 65536, or "auto" to choose by the number of
@@ -56,6 +57,7 @@ cluster:                      # Give all nodes the same settings here. Those tha
                               # are back without it, it goes on from a stale copy, or else empty.
   min_members: 2              # A partition refuses writes while it has fewer replicas than this.
                               # Without this line, min_members: 1 applies.
+                              # `torc cluster min-members` changes it without a restart.
   start_alone: false          # Default. With true, a cluster that begins with one node takes writes
                               # on that node. min_members comes into force, and stays so, once every
                               # partition has that many replicas.
@@ -66,8 +68,8 @@ cluster:                      # Give all nodes the same settings here. Those tha
   lease: 400ms                # If a member is silent for this long, its partitions continue without it. Default: ten heartbeats
                               # if you set heartbeat; otherwise 400ms, or 10ms with idle: poll.
   max_lag: auto               # Writes go on without a member that lags for this long, if two copies remain. A time of up to a quarter
-                              # of the lease, "auto" (a fortieth, and at least 750us) or "off". Default: off. Needs level 5. Once the
-                              # cluster has a setting, only torc cluster max-lag changes it.
+                              # of the lease, "auto" (a fortieth, and at least 750us) or "off". Default: off. Needs level 5.
+                              # `torc cluster max-lag` changes it without a restart.
   voter_away: 1m              # Default. If a voter is down for this long, another member gets its vote.
   data_away: 3s               # Default. If data packets do not reach a member for this long, or its disk hangs, it is isolated:
                               # its partitions move to other nodes.

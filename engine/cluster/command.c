@@ -30,7 +30,8 @@ static const struct layout {
         COMMAND_MOVE_MAX},
     [COMMAND_LOCATE] = {sizeof(struct command_locate), sizeof(struct command_location), 1,
         COMMAND_LOCATE_MAX},
-    [COMMAND_TUNE] = {.bytes = sizeof(struct command_tune)},
+    [COMMAND_TUNE] = {sizeof(struct command_tune), 0, 0, COMMAND_BY_OPERATOR},
+    [COMMAND_FILES] = {offsetof(struct command_files, id), sizeof(uint32_t), 1, COMMAND_FILES_MAX},
     [COMMAND_CLASS] = {.bytes = sizeof(struct command_class)},
     [COMMAND_SETTINGS] = {.bytes = sizeof(struct command_settings)},
     [COMMAND_BUCKET] = {.bytes = sizeof(struct command_bucket)},
@@ -46,7 +47,7 @@ static const struct layout {
     [COMMAND_ORDER] = {sizeof(struct command_head), sizeof(struct command_reorder), 1,
         COMMAND_ORDER_MAX},
     [COMMAND_LOSS_TIME] = {.bytes = sizeof(struct command_loss_time)},
-    [COMMAND_MAX_LAG] = {.bytes = sizeof(struct command_max_lag)},
+    [COMMAND_MAX_LAG] = {sizeof(struct command_max_lag), 0, 0, COMMAND_BY_OPERATOR},
     [COMMAND_LAG] = {.bytes = sizeof(struct command_lag)},
     [COMMAND_ERA] = {.bytes = sizeof(struct command_era)},
     [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
@@ -223,6 +224,8 @@ bool command_sound(const void *bytes, size_t count)
         return ((const struct command_lag *)bytes)->why < WIRE_LAG_WHYS;
     case COMMAND_REASON:
         return ((const struct command_reason *)bytes)->why < COMMAND_WHYS;
+    case COMMAND_FILES:
+        return policy_is_sound(&((const struct command_files *)bytes)->says);
     case COMMAND_TUNE:
         return is_zero(tune->reserved, sizeof tune->reserved);
     case COMMAND_LEVEL:
@@ -290,8 +293,13 @@ uint16_t command_level(const void *command)
     case COMMAND_STEPS:
     case COMMAND_LOGS:
         return steps_level(head);
-    case COMMAND_LOSS_TIME:
+    case COMMAND_FILES:
+        return LEVEL_0_6;
+    case COMMAND_TUNE:
+        return head->count == COMMAND_BY_OPERATOR ? LEVEL_0_6 : 0;
     case COMMAND_MAX_LAG:
+        return head->count == COMMAND_BY_OPERATOR ? LEVEL_0_6 : LEVEL_0_5;
+    case COMMAND_LOSS_TIME:
     case COMMAND_LAG:
         return LEVEL_0_5;
     case COMMAND_ORDER:

@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/cluster/policy.h"
 #include "engine/ring/bucket.h"
 #include "engine/seal/account.h"
 #include "engine/wire/control.h"
@@ -25,23 +26,23 @@
 #define COMMAND_PACKED __attribute__((packed))
 
 enum command_type {
-    COMMAND_FORM = 1,     /* an empty cluster, its shape */
-    COMMAND_ADD = 2,      /* a member that has not been heard yet */
-    COMMAND_UP = 3,       /* a member runs, as this incarnation */
-    COMMAND_DOWN = 4,     /* members whose leases have surely ended */
-    COMMAND_DRAIN = 5,    /* a member is to be emptied, or no longer */
-    COMMAND_REMOVE = 6,   /* a member is to go */
-    COMMAND_CLAIM = 7,    /* the first chains, over the members that are up; `count`: below */
-    COMMAND_STEPS = 8,    /* steps of single chains */
-    COMMAND_RESET = 9,    /* chains that wait go on without their lost data */
-    COMMAND_ISOLATE = 10, /* a member out of reach of data, or within it again */
-    COMMAND_REASON = 11,  /* why a member is about to be isolated: changes no chain */
-    COMMAND_MOVE = 12,    /* members have other addresses */
-    COMMAND_TUNE = 13,    /* what the leader's configuration says of the cluster, and may change */
-    COMMAND_CLASS = 14,   /* a class more, and its chains */
-    COMMAND_BUCKET = 15,  /* a bucket comes, changes or goes */
-    COMMAND_ACCOUNT = 16, /* an account comes, gets another salt, or goes */
-    COMMAND_PLAN = 17,    /* members whose changes are staged, and their commit */
+    COMMAND_FORM = 1,       /* an empty cluster, its shape */
+    COMMAND_ADD = 2,        /* a member that has not been heard yet */
+    COMMAND_UP = 3,         /* a member runs, as this incarnation */
+    COMMAND_DOWN = 4,       /* members whose leases have surely ended */
+    COMMAND_DRAIN = 5,      /* a member is to be emptied, or no longer */
+    COMMAND_REMOVE = 6,     /* a member is to go */
+    COMMAND_CLAIM = 7,      /* the first chains, over the members that are up; `count`: below */
+    COMMAND_STEPS = 8,      /* steps of single chains */
+    COMMAND_RESET = 9,      /* chains that wait go on without their lost data */
+    COMMAND_ISOLATE = 10,   /* a member out of reach of data, or within it again */
+    COMMAND_REASON = 11,    /* why a member is about to be isolated: changes no chain */
+    COMMAND_MOVE = 12,      /* members have other addresses */
+    COMMAND_TUNE = 13,      /* another min_members comes into force */
+    COMMAND_CLASS = 14,     /* a class more, and its chains */
+    COMMAND_BUCKET = 15,    /* a bucket comes, changes or goes */
+    COMMAND_ACCOUNT = 16,   /* an account comes, gets another salt, or goes */
+    COMMAND_PLAN = 17,      /* members whose changes are staged, and their commit */
     COMMAND_TRANSFERS = 18, /* limits on transfers */
     COMMAND_LEVEL = 19,     /* the cluster's level rises */
     /* Reserved: 20, a log that begins behind a number. */
@@ -60,6 +61,7 @@ enum command_type {
     COMMAND_LOSS_TIME = 48, /* when data was last given up */
     COMMAND_MAX_LAG = 50,   /* the setting max_lag, or the value in force, changes */
     COMMAND_LAG = 51,       /* a member lags, or keeps up again */
+    COMMAND_FILES = 56,     /* what the files of some members say of the policy */
 };
 
 struct COMMAND_PACKED command_head {
@@ -223,6 +225,18 @@ struct COMMAND_PACKED command_lag {
     uint64_t epoch;
 };
 static_assert(sizeof(struct command_lag) == 24, "lag");
+
+/* From level 6 on, the count of a TUNE or MAX_LAG that an operator has asked for. It also sets the
+ * policy. With the count 0, the leader only brings the policy into force. */
+#define COMMAND_BY_OPERATOR 1u
+
+#define COMMAND_FILES_MAX 200u
+struct COMMAND_PACKED command_files {
+    struct command_head head; /* its count: of ids */
+    struct policy says;
+    uint32_t id[COMMAND_FILES_MAX]; /* of the members whose files say that */
+};
+static_assert(sizeof(struct command_files) <= COMMAND_BYTES, "files");
 
 #define MAX_LAG_DOUBLINGS 16u
 struct COMMAND_PACKED max_lag {

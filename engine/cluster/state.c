@@ -122,6 +122,10 @@ static void tune_apply(
     }
     result->ring = state->class[0].min_members != tune->min_members;
     state->class[0].min_members = tune->min_members;
+    if (tune->head.count == COMMAND_BY_OPERATOR && state->level >= LEVEL_0_6) {
+        state_policy_command(state, POLICY_MIN_MEMBERS, tune->min_members);
+        result->changed = true;
+    }
     state_tune_classes(state, STATE_TUNE_AT_ONCE, result);
 }
 
@@ -149,6 +153,12 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
         break;
     case COMMAND_MEMBERS:
         state_apply_members(state, command, result);
+        break;
+    case COMMAND_CLOCK:
+        clock_apply(state, command, result);
+        break;
+    case COMMAND_FILES:
+        state_apply_files(state, command, result);
         break;
     case COMMAND_TUNE:
         tune_apply(state, command, result);
@@ -210,9 +220,6 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_LEVEL:
         state_apply_level(state, command, result);
         break;
-    case COMMAND_CLOCK:
-        clock_apply(state, command, result);
-        break;
     case COMMAND_CLAIM:
         state_apply_claim(state, command, result);
         break;
@@ -227,6 +234,8 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_CLASS:
         state_apply_class(state, command, result);
         break;
+    case COMMAND_CLOCK:
+    case COMMAND_FILES:
     case COMMAND_TUNE:
     case COMMAND_ERA:
     case COMMAND_QUOTA:
@@ -283,6 +292,8 @@ void state_apply(
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;
+    if (result->changed)
+        state_follow_files(state);
     TORC_ASSERT(result->status == TORC_STATUS_OK || !result->changed);
     TORC_ASSERT(state->level == level || (state->level > level && result->ring));
     TORC_ASSERT(state->slots <= state->members_max && state->places <= state->places_max);
@@ -412,5 +423,6 @@ bool state_sound(const struct state *state)
     for (uint32_t p = 0; p < state->places; p++)
         if (!chain_sound(state, p))
             return false;
-    return members_sound(state) && state_buckets_sound(state) && state_division_sound(state);
+    return state_policy_is_sound(&state->policy) && members_sound(state) &&
+           state_buckets_sound(state) && state_division_sound(state);
 }

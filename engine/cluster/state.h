@@ -17,6 +17,7 @@
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
  *   state_divide.c   partitions that divide      state_order.c    chains that change their order
  *   state_lag.c      max_lag, and members that lag
+ *   state_policy.c   the settings that the members' files and operators decide
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -45,6 +46,20 @@ enum state_member_state { STATE_FREE = 0, STATE_DOWN = 1, STATE_UP = 2 };
 #define STATE_LEAVING  2u /* to be removed once it holds none */
 #define STATE_ISOLATED 4u /* out of reach of data, so out of every chain that another serves */
 
+/* The policy in a member's file, as it last reported it. All 0 below level 6. */
+struct COMMAND_PACKED state_file {
+    struct policy says;
+    uint16_t edited; /* a bit for each key that has changed since an operator last set it */
+    uint8_t is_known;
+};
+
+/* The cluster's own policy. All 0 below level 6. */
+struct COMMAND_PACKED state_policy {
+    struct policy wanted; /* min_members and max_lag come into force by TUNE and MAX_LAG */
+    uint16_t commanded;   /* a bit for each key whose value an operator has set */
+    uint8_t is_stored;    /* 0: the members have yet to report their files */
+};
+
 struct state_member {
     uint32_t id;
     uint32_t capacity;
@@ -64,6 +79,7 @@ struct state_member {
     uint64_t past[STATE_PAST];
     char name[COMMAND_NAME];
     struct ipv6 ipv6; /* if address.ip is a handle */
+    struct state_file file;
 };
 
 /* True if the member has one of the ports that so many workers at that address need. */
@@ -199,6 +215,7 @@ struct state {
     struct state_division division;
     uint32_t divide_above[RING_CLASSES_MAX]; /* blocks of a partition, by class (D11); 0: off */
     struct state_eras eras;
+    struct state_policy policy;
     struct max_lag max_lag;
     bool had_max_lag; /* it is on, or ever was */
     struct state_losses losses;
@@ -494,6 +511,11 @@ uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list,
 
 /* For tests: true if all invariants of the state hold. */
 bool state_sound(const struct state *state);
+
+/* ---- state_policy.c ---- */
+
+/* True if the state has recorded exactly that for the member's file. */
+bool state_file_says(const struct state_member *member, const struct policy *says);
 
 /* ---- state_lag.c ---- */
 

@@ -10,6 +10,8 @@
 
 static uint16_t version_of(const struct state *state)
 {
+    if (state->level >= LEVEL_0_6)
+        return IMAGE_POLICY;
     if (state->level >= LEVEL_0_5)
         return IMAGE_HOLDERS;
     if (state->level >= LEVEL_0_3)
@@ -34,7 +36,7 @@ size_t state_image_bytes(const struct state *state)
 size_t state_image_bytes_max(const struct state *state)
 {
     const struct ring_class longest = {.replicas = (uint8_t)state->replicas_max};
-    const struct image_sizes sizes = image_sizes_of(IMAGE_HOLDERS);
+    const struct image_sizes sizes = image_sizes_of(IMAGE_POLICY);
     return rows_bytes(sizes, state->slots_max, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
            chain_bytes(sizes, &longest) * state->places_max + state_accounts_bytes(ACCOUNTS_MAX);
 }
@@ -105,6 +107,7 @@ static struct image_head head_of(const struct state *state)
         .form = form_of(state),
         .division = state->division,
         .eras = state->eras,
+        .policy = state->policy,
         .had_max_lag = state->had_max_lag,
         .max_lag = state->max_lag,
         .losses = state->losses,
@@ -128,6 +131,7 @@ static struct image_member member_of(const struct state_member *member)
         .lease = member->lease,
         .incarnation = member->incarnation,
         .disk = member->disk,
+        .file = member->file,
         .ipv6 = member->ipv6};
     memcpy(record.past, member->past, sizeof record.past);
     memcpy(record.name, member->name, sizeof record.name);

@@ -10,6 +10,7 @@
  *   version 4   has longer records, and its head says whether accounts follow
  *   version 5   has longer chains, from level 3 on
  *   version 6   has longer chains again, from level 5 on
+ *   version 7   has a longer head and longer members, from level 6 on
  */
 #ifndef CLUSTER_STATE_IMAGE_H
 #define CLUSTER_STATE_IMAGE_H
@@ -25,6 +26,7 @@
 #define IMAGE_LONG     4u
 #define IMAGE_RESUMED  5u
 #define IMAGE_HOLDERS  6u
+#define IMAGE_POLICY   7u
 
 #define IMAGE_LONG_LEVEL 2u /* from this level on, images have version 4 or above */
 
@@ -50,6 +52,7 @@ struct COMMAND_PACKED image_head {
     uint8_t had_max_lag;
     struct max_lag max_lag; /* 0 below level 5 */
     uint64_t settings_epoch;
+    struct state_policy policy; /* from version 7 on */
 };
 
 struct COMMAND_PACKED image_class {
@@ -90,6 +93,7 @@ struct COMMAND_PACKED image_member {
     uint8_t is_witness; /* 0 in a cluster below level 3 */
     uint8_t lag;        /* 0 below level 5 */
     uint8_t unused[14];
+    struct state_file file; /* from version 7 on */
 };
 
 struct COMMAND_PACKED image_replica {
@@ -121,9 +125,14 @@ struct image_sizes {
 
 static inline struct image_sizes image_sizes_of(uint16_t version)
 {
-    if (version >= IMAGE_LONG)
+    if (version >= IMAGE_POLICY)
         return (struct image_sizes){.head = sizeof(struct image_head),
             .member = sizeof(struct image_member),
+            .chain = sizeof(struct image_chain),
+            .class = sizeof(struct image_class)};
+    if (version >= IMAGE_LONG)
+        return (struct image_sizes){.head = offsetof(struct image_head, policy),
+            .member = offsetof(struct image_member, file),
             .chain = version == IMAGE_LONG      ? offsetof(struct image_chain, resumed)
                      : version == IMAGE_RESUMED ? offsetof(struct image_chain, former)
                                                 : sizeof(struct image_chain),

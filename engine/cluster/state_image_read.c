@@ -50,9 +50,10 @@ static bool counts_sound(const struct image_head *head)
 {
     if (head->version == IMAGE_FORMER)
         return (head->classes | head->buckets | head->level) == 0;
-    return head->version >= IMAGE_VERSION && head->version <= IMAGE_HOLDERS &&
+    return head->version >= IMAGE_VERSION && head->version <= IMAGE_POLICY &&
            (head->level >= LEVEL_0_3) == (head->version >= IMAGE_RESUMED) &&
-           (head->level >= LEVEL_0_5) == (head->version == IMAGE_HOLDERS) &&
+           (head->level >= LEVEL_0_5) == (head->version >= IMAGE_HOLDERS) &&
+           (head->level >= LEVEL_0_6) == (head->version == IMAGE_POLICY) &&
            (head->level >= IMAGE_LONG_LEVEL ? head->version >= IMAGE_LONG
                                             : head->version != IMAGE_LONG || head->claimed == 0) &&
            head->has_accounts <= 1 && head->eras.lowest <= head->eras.reached &&
@@ -173,7 +174,7 @@ bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *f
         return false;
     *form = head.form;
     return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER &&
-           head.version <= IMAGE_HOLDERS;
+           head.version <= IMAGE_POLICY;
 }
 
 uint32_t state_image_places(const uint8_t *bytes, size_t count)
@@ -206,6 +207,7 @@ static void read_member(struct state_member *member, const uint8_t *at, struct i
         .lease = record.lease,
         .incarnation = record.incarnation,
         .disk = record.disk,
+        .file = record.file,
         .ipv6 = record.ipv6};
     memcpy(member->past, record.past, sizeof member->past);
     memcpy(member->name, record.name, sizeof member->name - 1);
@@ -285,6 +287,17 @@ static bool buckets_sound(const struct image *image)
     return true;
 }
 
+static bool policies_sound(const struct image *image)
+{
+    for (uint16_t i = 0; i < image->head.slots; i++) {
+        struct state_member member;
+        read_member(&member, image->members + i * image->sizes.member, image->sizes);
+        if (member.file.is_known && !policy_is_sound(&member.file.says))
+            return false;
+    }
+    return state_policy_is_sound(&image->head.policy);
+}
+
 /* True if all chains and buckets are valid. Changes nothing. */
 static bool records_sound(const struct image *image)
 {
@@ -310,7 +323,8 @@ static bool records_sound(const struct image *image)
 bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
 {
     struct image image;
-    if (!image_open(state, bytes, count, &image) || !records_sound(&image))
+    if (!image_open(state, bytes, count, &image) || !records_sound(&image) ||
+        !policies_sound(&image))
         return false;
     const struct image_head *head = &image.head;
     memset(state->member, 0, sizeof *state->member * state->slots_max);
@@ -326,6 +340,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->level = head->level;
     state->sessions_max = head->sessions_max;
     state->eras = head->eras;
+    state->policy = head->policy;
     state->had_max_lag = head->had_max_lag != 0;
     state->max_lag = head->max_lag;
     state->losses = head->losses;

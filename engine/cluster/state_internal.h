@@ -52,6 +52,14 @@ void state_former_forget(struct state *state, uint32_t place, uint16_t slot);
 /* Applies N1 and N2 to all chains. It follows each command that has changed anything. */
 void state_follow_holders(struct state *state, struct state_result *result);
 
+void state_apply_files(
+    struct state *state, const struct command_files *command, struct state_result *result);
+/* Sets one key of the policy for an operator, whatever the files say. */
+void state_policy_command(struct state *state, enum policy_key key, uint64_t value);
+/* Adopts what the files of all members agree on. It follows each command that changed anything. */
+void state_follow_files(struct state *state);
+bool state_policy_is_sound(const struct state_policy *policy);
+
 /* Gives the other classes the min_members of class 0, as far as they have replicas. */
 enum state_tuning { STATE_TUNE_AT_ONCE, STATE_TUNE_WHEN_MET };
 void state_tune_classes(struct state *state, enum state_tuning when, struct state_result *result);

@@ -105,6 +105,10 @@ void state_apply_max_lag(
     state->had_max_lag |= after.base_us != 0;
     result->changed = after.setting != before.setting;
     result->ring = after.doublings != before.doublings;
+    if (command->head.count == COMMAND_BY_OPERATOR && state->level >= LEVEL_0_6) {
+        state_policy_command(state, POLICY_MAX_LAG, after.setting);
+        result->changed = true;
+    }
     /* Members that are in the same chain epoch must agree on the length of a read lease. */
     for (uint32_t p = 0; after.base_us != before.base_us && p < state->places; p++)
         state_touch(state, p, result);

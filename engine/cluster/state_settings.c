@@ -62,7 +62,7 @@ const char *state_settings_fault(
         return "the nodes have no memory for so many replicas";
     if (aim.replicas < class->min_members)
         return "chains would be shorter than min_members, and refuse all writes: lower "
-               "cluster.min_members on each node first";
+               "cluster.min_members on each node first, or run torc cluster min-members";
     if (state->division.goal != 0 && state->division.class == class->number)
         return "its partitions are being divided: try again when torc transfers shows no division";
     if (!state->claimed || !class_serves(state, class))

@@ -125,6 +125,7 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
     if (command_type(entry->data) == COMMAND_DIVIDE && m->state.places != places)
         divide_applied(m);
     m->counters.commands++;
+    files_applied(m);
     lag_applied(m, false);
     readiness_applied(m, false);
     events_applied(m);
@@ -200,6 +201,7 @@ static void install(struct membership *m, const struct raft_install *install)
     levels_dismiss_older(m);
     look_at_shape(m);
     history_installed(m);
+    files_applied(m);
     lag_applied(m, true);
     readiness_applied(m, true);
     events_applied(m);

@@ -304,6 +304,8 @@ uint64_t heartbeat_step(struct membership *m)
         return m->heartbeat.due_ns;
     if (due)
         heartbeat_send(m, leader);
+    if (due && m->files.is_unrecorded)
+        files_report(m, m->leader.leading ? NULL : leader);
     if (due && stale_survey_follow(m))
         report_copies(m, m->leader.leading ? NULL : leader);
     if (m->ring.has_held_copies && (due || m->stale.held_epoch != m->ring.adopted))

@@ -15,7 +15,7 @@
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
 
-#define STATUS_COMMON_BYTES (17152u + DIGESTS_STATUS_BYTES + 120u * RING_CLASSES_MAX)
+#define STATUS_COMMON_BYTES (17664u + DIGESTS_STATUS_BYTES + 120u * RING_CLASSES_MAX)
 #define STATUS_MEMBER_BYTES 528u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
@@ -135,6 +135,7 @@ struct membership *membership_create(
     m->consensus.id = m->consensus.config.id;
     m->consensus.wake_ns = RAFT_NEVER;
     m->peers.voters = voters_among(config->voters, spec->members);
+    files_begin(m);
     for (uint16_t i = 0; i < spec->members; i++)
         if (spec->member[i].id != control->config.self)
             (void)peer_add(m, spec->member[i].id, spec->member[i].address, spec->member[i].name);

@@ -15,6 +15,7 @@
 
 #include "engine/control/admin/recovery.h"
 #include "engine/control/consensus.h"
+#include "engine/control/files.h"
 #include "engine/control/lag.h"
 #include "engine/control/leader/types.h"
 #include "engine/control/levels.h"
@@ -66,7 +67,7 @@ struct membership_config {
                                  its chains back has to be up for so long before it gets them */
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
-    uint32_t max_lag;         /* enum wire_max_lag; it counts until the cluster has a setting */
+    uint32_t max_lag;         /* enum wire_max_lag */
     bool never_forms;         /* without state, this node waits for a leader */
     bool start_alone; /* as leader, it raises min_members only when all chains are that long */
     bool trust_sync;  /* as leader, it resumes a chain from one undamaged log (rule 10e) */
@@ -96,7 +97,7 @@ struct ring_source {
 };
 
 struct membership {
-    struct membership_config config;
+    struct membership_config config; /* with the cluster's policy, once that is stored */
     struct control *control;
     struct state state;
     struct state_result result; /* of the last command */
@@ -106,6 +107,7 @@ struct membership {
     struct heartbeat heartbeat;
     struct clocks clocks;
     struct levels levels;
+    struct file_policy files;
     struct leave leave;
     struct recovery recovery;
     struct stale_survey stale;

@@ -12,6 +12,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
   'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c', 'leader/spread.c',
   'leader/handover.c', 'leader/reached.c', 'leader/view.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')
+engine_sources += files('files.c', 'report/policy_text.c')
 engine_sources += files('leader/holders.c', 'leader/revive.c', 'report/losses.c')
 engine_sources += files('lag_election.c', 'lag_reports.c', 'lag_table.c', 'leader/lagging.c', 'leader/max_lag.c',
   'report/lag_text.c')

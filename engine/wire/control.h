@@ -68,12 +68,19 @@ static_assert(sizeof(struct wire_present) == 264, "present");
 static_assert(sizeof(((struct wire_present *)0)->service) == WIRE_SERVICES * sizeof(uint64_t),
     "services of a present");
 
+/* Two keys of the sender's file, for a cluster that cannot store them yet. Releases before 0.6 send
+ * zeros in their place, and ignore them. */
+struct WIRE_PACKED wire_promises {
+    uint8_t min_members; /* 0: neither is given */
+    uint8_t trust_sync;
+};
+
 /* Behind a PRESENT, for receivers that support LEVEL_ADDRESSES: the sender's address as a member.
  */
 struct WIRE_PACKED wire_address {
     uint32_t ip;
     uint16_t port;
-    uint16_t reserved;
+    struct wire_promises promises;
     struct ipv6 ipv6;
 };
 static_assert(sizeof(struct wire_address) == 24, "address");
@@ -170,6 +177,8 @@ enum wire_fact_what {
     /* Only between nodes that support level 4. `chain_epoch` names the member's attempt. */
     WIRE_FACT_MAY_STOP = 40,    /* the sender stops if that is safe */
     WIRE_FACT_STOP_ANSWER = 41, /* from the leader: `partition` is 0 for yes, or else the reason */
+    /* From level 6 on. One REPORT has this fact for each key of the policy, in their order. */
+    WIRE_FACT_FILE = 44, /* the sender's file has the value `chain_epoch` for the key `partition` */
 };
 /* What a stale copy is good for: wire_fact.suspect of a COPY. */
 enum wire_copy_state {
@@ -331,6 +340,7 @@ enum wire_verb {
     WIRE_VERB_DIVIDE = 25,
     WIRE_VERB_DIVIDE_ABOVE = 26, /* that class divides partitions above `last` blocks; 0: none */
     WIRE_VERB_MAX_LAG = 27,      /* `first`: the setting, as enum wire_max_lag describes it */
+    WIRE_VERB_MIN_MEMBERS = 28,  /* `first`: the setting; from level 6 on */
 };
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {

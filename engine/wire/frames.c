@@ -202,7 +202,8 @@ static bool fact_sound(const struct wire_fact *fact)
     if (fact->what == WIRE_FACT_ERA)
         return fact->partition <= WIRE_ERA_REPORTED_MAX &&
                (fact->suspect | fact->worker | fact->chain_epoch) == 0;
-    if (fact->what == WIRE_FACT_MAY_STOP || fact->what == WIRE_FACT_STOP_ANSWER)
+    if (fact->what == WIRE_FACT_MAY_STOP || fact->what == WIRE_FACT_STOP_ANSWER ||
+        fact->what == WIRE_FACT_FILE)
         return fact->suspect == 0 && fact->worker == 0;
     if (fact->what == WIRE_FACT_PREPARED)
         return fact->partition == 0 && fact->suspect == 0 && fact->worker == 0;

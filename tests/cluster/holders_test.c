@@ -123,9 +123,8 @@ static bool is_read_only(struct world *world, void *unused)
 
 static void set_min_members(struct world *world, uint16_t count)
 {
-    for (unsigned id = 1; id <= world->config.nodes; id++)
-        if (world_state(world, id) != NULL)
-            world_node(world, id)->control->config.spec.class.min_members = count;
+    const struct wire_admin request = {.verb = WIRE_VERB_MIN_MEMBERS, .first = count};
+    assert_int_equal(operator_ask(world, &request).status, TORC_STATUS_OK);
     world_run(world, 100 * MS);
 }
 
@@ -247,8 +246,12 @@ static void the_rules_begin_with_level_5(void **unused)
     const struct wire_settings salvage = {.on_loss = COMMAND_LOSS_SALVAGE};
     create_bucket(scene.world, 2, 20);
     assert_int_equal(change(scene.world, "own", salvage), TORC_STATUS_UPGRADE);
-    upgrade_nodes(scene.world);
-    set_min_members(scene.world, 2);
+    for (unsigned id = 1; id <= 3; id++) {
+        scene.world->node[id].config.ring.class.min_members = 2;
+        upgrade_node(scene.world, id, LEVEL_MAX);
+    }
+    world_run(scene.world, 100 * MS);
+    assert_int_equal(world_newest(scene.world)->class[0].min_members, 2);
     assert_int_equal(world_newest(scene.world)->class[1].min_members, 1);
     cut_off(scene.world, scene.tail);
     assert_false(

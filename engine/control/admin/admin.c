@@ -435,8 +435,10 @@ static void divide(
 
 static void set_max_lag(struct membership *m, const struct operator_request *from, uint32_t setting)
 {
-    const struct command_max_lag command = max_lag_command(m, setting);
+    struct command_max_lag command = max_lag_command(m, setting);
     char words[WIRE_ANSWER_TEXT];
+    if (m->state.level >= LEVEL_0_6)
+        command.head = command_head(COMMAND_MAX_LAG, COMMAND_BY_OPERATOR);
     if (m->state.level < LEVEL_0_5) {
         operator_answer(m, from, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
     } else if (setting == WIRE_MAX_LAG_UNSET || setting > max_lag_limit_us(m) ||
@@ -451,6 +453,19 @@ static void set_max_lag(struct membership *m, const struct operator_request *fro
     } else {
         propose(m, from, &command, false);
     }
+}
+
+static void set_min_members(
+    struct membership *m, const struct operator_request *from, uint32_t count)
+{
+    const struct command_tune command = {.head = command_head(COMMAND_TUNE, COMMAND_BY_OPERATOR),
+        .min_members = (uint8_t)earlier(count, UINT8_MAX)};
+    if (m->state.level < LEVEL_0_6)
+        operator_answer(m, from, TORC_STATUS_UPGRADE,
+            "this needs level 6: run torc upgrade finish, or set cluster.min_members in the files "
+            "of all running members, and restart them");
+    else
+        propose(m, from, &command, false);
 }
 
 static void lead_admin(
@@ -529,6 +544,8 @@ static void carry_out(
         divide(m, from, admin);
     else if (admin->verb == WIRE_VERB_MAX_LAG)
         set_max_lag(m, from, admin->first);
+    else if (admin->verb == WIRE_VERB_MIN_MEMBERS)
+        set_min_members(m, from, admin->first);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, from, admin);
     else

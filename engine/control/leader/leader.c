@@ -123,11 +123,6 @@ static void grant_leases(struct membership *m)
 
 /* ---- members come ---- */
 
-static uint8_t min_members_of(const struct ring_class *class)
-{
-    return (uint8_t)(class->min_members != 0 ? class->min_members : 1);
-}
-
 static bool propose_form(struct membership *m)
 {
     const char *service = m->control->config.first_service;
@@ -146,8 +141,9 @@ static bool propose_form(struct membership *m)
         .hash = spec->hash,
         .claim = spec->claim,
         .on_loss = (uint8_t)(1 + spec->class.on_loss),
-        .min_members =
-            m->config.start_alone && spec->members == 1 ? 1 : min_members_of(&spec->class),
+        .min_members = m->config.start_alone && spec->members == 1
+                           ? 1
+                           : (uint8_t)m->files.own.value[POLICY_MIN_MEMBERS],
         .kv_blocks = spec->class.kv_blocks,
         .session_idle_ms = spec->class.session_idle_ms,
         .class_number = (uint8_t)spec->class.number,
@@ -158,30 +154,6 @@ static bool propose_form(struct membership *m)
     if (has_name)
         text_print(command.service.name, sizeof command.service.name, "%s", service);
     return consensus_propose(m, &command);
-}
-
-/* True while a cluster that began with one node is still too small for a higher min_members. */
-static bool is_growing(const struct membership *m, uint8_t wanted)
-{
-    const struct state *state = &m->state;
-    if (!m->config.start_alone || wanted < state->class[0].min_members)
-        return false;
-    for (uint32_t p = 0; p < state->places; p++)
-        if (state_full_up(state, p) < wanted &&
-            state_full_up(state, p) < state_class_of(state, p)->replicas)
-            return true;
-    return false;
-}
-
-/* The leader's min_members counts. So a change takes effect once it is made on every node. */
-static bool lead_tune(struct membership *m)
-{
-    const uint8_t wanted = min_members_of(&m->control->config.spec.class);
-    if (m->state.class[0].min_members == wanted ||
-        wanted > state_settings_aim(&m->state.class[0], NULL).replicas || is_growing(m, wanted))
-        return false;
-    const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
-    return consensus_propose(m, &tune);
 }
 
 /* A member begins without an address if its name has none, or has that of another member. */
@@ -433,10 +405,10 @@ static void lead_propose(struct membership *m)
         consensus_fail(m, FAULT_CONFIG);
         return;
     }
-    if (lead_era(m) || lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) ||
-        lead_up(m) || lead_claim(m))
+    if (lead_era(m) || lead_down(m) || lead_add(m) || address_propose(m) || lead_up(m) ||
+        lead_claim(m))
         return;
-    if (m->state.claimed && (lagging_propose(m) || max_lag_propose(m)))
+    if (m->state.claimed && (lagging_propose(m) || max_lag_propose(m) || files_propose(m)))
         return;
     if (m->state.claimed &&
         (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||

@@ -67,9 +67,10 @@ static uint8_t doublings_wanted(const struct membership *m)
 bool max_lag_propose(struct membership *m)
 {
     const struct max_lag now = m->state.max_lag;
-    /* The configuration counts only until the cluster has a setting. Otherwise the next leader
-     * would undo an operator's command. */
-    const uint32_t setting = now.setting != WIRE_MAX_LAG_UNSET ? now.setting : m->config.max_lag;
+    /* Without a stored policy, m->config has this node's file. That counts only until the cluster
+     * has a setting, or the next leader would undo an operator's command. */
+    const bool follows_config = m->state.policy.is_stored || now.setting == WIRE_MAX_LAG_UNSET;
+    const uint32_t setting = follows_config ? m->config.max_lag : now.setting;
     if (m->state.level < LEVEL_0_5)
         return false;
     struct command_max_lag command = max_lag_command(m, setting);

@@ -90,8 +90,7 @@ static uint16_t first_unsurveyed(const struct membership *m, uint32_t place)
 struct continuation revive_decide(struct membership *m, uint32_t place)
 {
     const struct state *state = &m->state;
-    struct chain_evidence evidence = {
-        .trusts_sync = m->config.trust_sync && state->level >= LEVEL_0_4};
+    struct chain_evidence evidence = {.trusts_sync = files_trust_sync(m)};
     for (unsigned i = 0; i < state_holders_of(state, place); i++)
         evidence.holder[i] = recovered_report(m, place, state_holder(state, place, i).slot);
     if (is_surveyed(m, place)) {

@@ -223,6 +223,13 @@ static bool voters_replace(struct membership *m, uint32_t away)
     return away != 0 && substitutes(m) > 0 && may_go(m, away) && part(m, away, RAFT_LEARNER);
 }
 
+/* The voters that the policy asks for, or else those that the configured members call for. */
+static uint16_t voters_configured(const struct membership *m)
+{
+    const uint16_t fixed = m->config.voters;
+    return voters_among(fixed, fixed != 0 ? fixed : m->control->config.spec.members);
+}
+
 /*
  * Returns how many members should vote. A cluster that was configured with fewer members than it
  * has now gets more voters, unless the configuration says how many. Otherwise a cluster that began
@@ -235,7 +242,7 @@ static uint32_t voters_due(const struct membership *m)
         usable += is_usable(&m->state.member[i]);
     const uint16_t grown = usable > 0 ? voters_among(0, usable) : 0;
     const bool is_fixed = m->config.voters != 0;
-    const uint32_t due = is_fixed || grown < m->peers.voters ? m->peers.voters : grown;
+    const uint32_t due = is_fixed || grown < voters_configured(m) ? voters_configured(m) : grown;
     TORC_ASSERT(due % 2 == 1 && due <= RAFT_VOTERS_MAX);
     return due;
 }
@@ -275,7 +282,7 @@ static bool voters_promote(struct membership *m)
     const uint32_t voters = count_voters(m);
     if (voters >= due)
         return false;
-    if (voters >= m->peers.voters && voters % 2 == 1 && substitutes(m) < 2)
+    if (voters >= voters_configured(m) && voters % 2 == 1 && substitutes(m) < 2)
         return false;
     struct rack_votes votes;
     racks_count(m, &votes);

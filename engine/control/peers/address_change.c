@@ -86,6 +86,10 @@ uint32_t address_tell(const struct membership *m, const struct peer *peer,
     const struct ring_member *self = &m->control->member[m->control->self];
     *out = (struct wire_address){
         .ip = self->address.ip, .port = self->address.port, .ipv6 = self->ipv6};
+    if (level_own(m) >= LEVEL_0_6)
+        out->promises =
+            (struct wire_promises){.min_members = (uint8_t)m->files.own.value[POLICY_MIN_MEMBERS],
+                .trust_sync = (uint8_t)m->files.own.value[POLICY_TRUST_SYNC]};
     if (answered != NULL) /* no answer is longer than its request */
         return wire_present_address(answered) != NULL ? sizeof *out : 0;
     const bool is_read =

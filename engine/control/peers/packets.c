@@ -58,6 +58,10 @@ static void receive_report(struct membership *m, uint32_t id, const struct wire_
         revive_note_page(m, id, fact, facts);
         return;
     }
+    if (facts != 0 && fact->what == WIRE_FACT_FILE) {
+        files_note(m, id, fact, facts);
+        return;
+    }
     for (; facts >= HELD_FACTS && fact->what == WIRE_FACT_HELD; facts -= HELD_FACTS) {
         recovered_note_held(m, id, fact);
         fact += HELD_FACTS;

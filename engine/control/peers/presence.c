@@ -384,6 +384,8 @@ static void prove(
         .kv_used = present->kv_used,
         .sessions = present->level >= LEVEL_SESSIONS ? present->sessions : 0};
     memcpy(peer->service, present->service, sizeof peer->service);
+    const struct wire_address *named = wire_present_address(present);
+    peer->promises = named != NULL ? named->promises : (struct wire_promises){0};
     peer->heard_ns = peer->answered_ns = membership_now(m);
     reach_note_present(m, peer);
     if (present->leader == peer->id)

@@ -115,6 +115,8 @@ struct peer {
     struct reach_answers presents;  /* and to PRESENT, which is short */
     struct peer_kept kept;
     struct peer_survey survey;
+    uint64_t file_of; /* the incarnation that has reported `file` */
+    struct policy file;
     /* From its last answer. */
     uint64_t incarnation; /* 0: none is proven yet */
     uint64_t disk;
@@ -129,6 +131,7 @@ struct peer {
     bool logs;            /* it keeps logs of partitions */
     uint64_t places_of;   /* the incarnation that has reported memory for `places` partitions */
     uint32_t places;
+    struct wire_promises promises;
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
 };

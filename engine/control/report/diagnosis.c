@@ -457,6 +457,7 @@ void diagnosis_update(struct membership *m)
     report_non_members(m);
     digests_name(m);
     settings_diagnose(m);
+    policy_diagnose(m);
     lag_diagnose(m);
     if (m->control->link != TORC_LINK_UP)
         health_report(facts, CONDITION(link_down),

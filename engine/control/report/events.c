@@ -19,7 +19,15 @@
 #define NS_PER_MS   1000000u
 
 /* Each has a budget of its own, so that a condition that flaps cannot hide a failed member. */
-enum subject { ABOUT_MEMBERS, ABOUT_LEADER, ABOUT_CONDITIONS, ABOUT_LAG, ABOUT_LOSSES, SUBJECTS };
+enum subject {
+    ABOUT_MEMBERS,
+    ABOUT_LEADER,
+    ABOUT_CONDITIONS,
+    ABOUT_LAG,
+    ABOUT_LOSSES,
+    ABOUT_POLICY,
+    SUBJECTS
+};
 #define EVENTS_QUEUED (SUBJECTS * EVENTS_BURST)
 
 struct budget {
@@ -64,6 +72,7 @@ struct events {
     uint64_t since_ms[CONDITION_COUNT], since_ns[CONDITION_COUNT];
 
     uint32_t losses[STATE_LOSS_KINDS]; /* the count up to which those of a kind are in the log */
+    struct policy policy;              /* the values that were in force at the last look */
 
     struct budget budget[SUBJECTS];
     uint64_t written, taken;
@@ -114,7 +123,7 @@ static void log_event(struct membership *m, enum subject subject, const char *fo
 static void log_omitted(struct membership *m, enum subject subject)
 {
     static const char *const names[SUBJECTS] = {
-        "members", "the leader", "health conditions", "lagging members", "data"};
+        "members", "the leader", "health conditions", "lagging members", "data", "settings"};
     struct budget *budget = &m->events->budget[subject];
     if (budget->omitted == 0 || !may_log(m, subject) ||
         budget->full_ns > membership_now(m) + EVENTS_BURST / 2 * EVENTS_INTERVAL_NS)
@@ -253,9 +262,32 @@ static void look_at_members(struct membership *m)
     }
 }
 
+/* ---- the policy ---- */
+
+/* Rule 19. A line that the budget does not allow comes later, so the log ends with the value that
+ * is in force. */
+static void look_at_policy(struct membership *m)
+{
+    struct events *events = m->events;
+    for (unsigned key = 0; key < POLICY_KEYS; key++) {
+        const uint64_t before = events->policy.value[key], now = files_in_force(m, key);
+        char line[EVENT_BYTES];
+        struct text text;
+        if (now == before || !may_log(m, ABOUT_POLICY))
+            continue;
+        events->policy.value[key] = now;
+        if (!events->is_current)
+            continue;
+        text_init(&text, line, sizeof line);
+        policy_describe_change(m, key, before, &text);
+        log_event(m, ABOUT_POLICY, "%s (epoch %lu)", line, m->state.epoch);
+    }
+}
+
 void events_applied(struct membership *m)
 {
     struct events *events = m->events;
+    look_at_policy(m);
     look_at_members(m);
     events->is_counted = false;
     for (unsigned kind = 0; kind < STATE_LOSS_KINDS && !events->is_current; kind++)
@@ -373,6 +405,7 @@ void events_step(struct membership *m)
         events->is_counted &= events->chains.lagging == 0; /* a lag does not stay brief */
         look_at_members(m);
         look_at_losses(m);
+        look_at_policy(m);
         for (unsigned subject = 0; subject < SUBJECTS; subject++)
             log_omitted(m, (enum subject)subject);
     }

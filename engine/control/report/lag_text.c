@@ -3,7 +3,6 @@
  * What operators read about max_lag, and about members that lag. A short lag is part of normal
  * operation. One that lasts for data_away becomes a condition, and counts as a missing replica.
  */
-#include "engine/control/leader/leader.h"
 #include "engine/control/report/report.h"
 
 #define NS_PER_MS 1000000u
@@ -37,9 +36,7 @@ void lag_tell(const struct membership *m, struct text *text)
 {
     const struct lag *lag = &m->lag;
     const uint64_t open_ns = lag->short_since_ns != 0 ? membership_now(m) - lag->short_since_ns : 0;
-    text_add(text, "cluster.max_lag ");
-    max_lag_add_setting(text, m->state.max_lag.setting);
-    text_add_line(text, "\ncluster.max_lag_us ", state_max_lag_ns(&m->state) / 1000);
+    text_add_line(text, "cluster.max_lag_us ", state_max_lag_ns(&m->state) / 1000);
     text_add_line(text, "cluster.max_lag_doublings ", m->state.max_lag.doublings);
     text_add_line(text, "live.lags ", lag->lags);
     text_add_line(text, "live.lagging_ms ", (lag->short_ns + open_ns) / NS_PER_MS);
@@ -53,32 +50,9 @@ void lag_tell_member(const struct membership *m, struct text *text, uint16_t slo
             (membership_now(m) - m->lag.row[slot].lagging_ns) / NS_PER_MS);
 }
 
-static void diagnose_setting(struct membership *m)
-{
-    char fact[HEALTH_FACT_BYTES];
-    struct text text;
-    const uint32_t own = m->config.max_lag, set = m->state.max_lag.setting;
-    if (own == WIRE_MAX_LAG_UNSET || own == (set != WIRE_MAX_LAG_UNSET ? set : WIRE_MAX_LAG_OFF))
-        return;
-    /* The leader of a new cluster applies its configuration within a moment. */
-    if (!m->state.claimed || !own_incarnation_is_up(m) ||
-        (set == WIRE_MAX_LAG_UNSET && m->state.level >= LEVEL_0_5))
-        return;
-    text_init(&text, fact, sizeof fact);
-    text_add(&text, "cluster.max_lag of this node's configuration is not in force: ");
-    if (m->state.level < LEVEL_0_5) {
-        text_add(&text, "it waits for torc upgrade finish");
-    } else {
-        text_add(&text, "edit the file, or run torc cluster max-lag ");
-        max_lag_add_setting(&text, own);
-    }
-    health_report(&m->control->facts, CONDITION(setting_unapplied), fact);
-}
-
 void lag_diagnose(struct membership *m)
 {
     char fact[HEALTH_FACT_BYTES];
-    diagnose_setting(m);
     for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
         const struct state_member *member = &m->state.member[i];
         if (!state_is_lagging(member) || !lag_has_lasted(m, i, m->config.data_away_ns))

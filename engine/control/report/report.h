@@ -16,6 +16,16 @@ void settings_tell(struct membership *m, struct text *text);
 /* Reports a setting of this node's configuration that is not in force. */
 void settings_diagnose(struct membership *m);
 
+/* ---- policy_text.c ---- */
+
+/* Adds a line for each key of the policy to the status. */
+void policy_tell(const struct membership *m, struct text *text);
+/* Describes for the log that a key no longer has the value `before`. */
+void policy_describe_change(
+    const struct membership *m, enum policy_key key, uint64_t before, struct text *text);
+/* Reports each key of the policy that this node's file has otherwise than the cluster. */
+void policy_diagnose(struct membership *m);
+
 /* ---- recovery_text.c ---- */
 
 /* Writes the report of the last survey to m->recovery.info. */
@@ -162,7 +172,7 @@ bool lag_is_brief(const struct membership *m, uint32_t place);
 /* Append the status's lines about lag, and the fields of one member. */
 void lag_tell(const struct membership *m, struct text *text);
 void lag_tell_member(const struct membership *m, struct text *text, uint16_t slot);
-/* Reports members whose lag lasts, and a configured max_lag that is not in force. */
+/* Reports members whose lag lasts. */
 void lag_diagnose(struct membership *m);
 /* What max_lag does, or could do, about this node's full disk. NULL: nothing. */
 const char *lag_full_disk_text(const struct membership *m);

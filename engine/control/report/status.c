@@ -481,7 +481,7 @@ static void status_lines(struct membership *m, struct text *text)
     text_add_line(text, "cluster.partitions ", state->class[0].partitions);
     text_add_line(text, "cluster.replicas ", state->class[0].replicas);
     text_format(text, "cluster.on_loss %s\n", ring_on_loss_name(state->class[0].on_loss));
-    text_add_line(text, "cluster.min_members ", state->class[0].min_members);
+    policy_tell(m, text);
     losses_tell(m, text);
     settings_tell(m, text);
     lag_tell(m, text);

@@ -114,28 +114,48 @@ static int run_commit(struct cli *cli)
         cli, &what, "committed: to follow the copies until they are done:  torc transfers --watch");
 }
 
-/* ---- max_lag ---- */
+/* ---- settings ---- */
 
-static int run_max_lag(struct cli *cli)
+/* Asks the leader for a setting, and prints `success` if it is in force. */
+static int set(const struct cli *cli, enum wire_verb verb, uint64_t value, const char *success)
 {
-    uint64_t setting;
     int exit = CLI_DONE;
-    if (!units_max_lag(cli->argument[0], &setting))
-        return CLI_FAIL(cli, CLI_USAGE, "max-lag: expected " UNITS_MAX_LAG_EXPECTED);
     struct torc_client *client = change_connect(cli, &exit);
     if (client == NULL)
         return exit;
-    const struct wire_admin question = {.verb = WIRE_VERB_MAX_LAG, .first = (uint32_t)setting};
+    const struct wire_admin question = {.verb = verb, .first = (uint32_t)value};
     struct torc_changed result = {0};
     const int code = client_change_ask(client, &question, cli->timeout_ns, &result);
     torc_client_close(client);
     if (cli->json)
         cli_print_json_line(change_json(&(struct torc_change){0}, &result, ""));
-    else if (code == 0 && setting == WIRE_MAX_LAG_OFF)
-        puts("max_lag is off: writes wait for every replica, until its lease has ended");
     else if (code == 0)
-        puts("max_lag is on: writes go on without a member that lags, if two copies remain");
+        puts(success);
     return change_exit(cli, code, &result, "");
+}
+
+static int run_max_lag(struct cli *cli)
+{
+    uint64_t setting;
+    if (!units_max_lag(cli->argument[0], &setting))
+        return CLI_FAIL(cli, CLI_USAGE, "max-lag: expected " UNITS_MAX_LAG_EXPECTED);
+    return set(cli, WIRE_VERB_MAX_LAG, setting,
+        setting == WIRE_MAX_LAG_OFF
+            ? "max_lag is off: writes wait for every replica, until its lease has ended"
+            : "max_lag is on: writes go on without a member that lags, if two copies remain");
+}
+
+static int run_min_members(struct cli *cli)
+{
+    char *end, success[128];
+    const unsigned long count = strtoul(cli->argument[0], &end, 10);
+    if (*end != 0 || count < 1 || count > TORC_REPLICAS_MAX)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "min-members: expected a number from 1 to the cluster's replicas, such as 2");
+    snprintf(success, sizeof success, "min_members is %lu: %s", count,
+        count == 1 ? "a write may be acknowledged with a single copy"
+                   : "a partition with fewer replicas refuses writes");
+    return set(cli, WIRE_VERB_MIN_MEMBERS, count, success);
 }
 
 /* ---- the verb ---- */
@@ -180,6 +200,9 @@ static const struct cli_subcommand subcommands[] = {
     {"max-lag", "TIME", "", run_max_lag, 0,
         "sets how long writes wait for a member that lags: a time such as 10ms, auto, or off. It "
         "takes effect at once, and overrides cluster.max_lag of the nodes' files"},
+    {"min-members", "N", "", run_min_members, 0,
+        "sets how many replicas a partition needs to take writes. It takes effect at once, also "
+        "while partitions are read-only, and overrides cluster.min_members of the nodes' files"},
     {"recover", "[--lost NODES] [--accept-loss]", "--lost --accept-loss", recover_run, 0,
         "shows what survives and what may be lost. With --accept-loss, the survivors elect "
         "a leader without the lost members, which may return only with an empty data_dir"},
@@ -228,6 +251,7 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"cluster plan", "shows the plan and its number"},
             {"cluster commit 1a2b3c4d", "carries it out"},
             {"cluster max-lag auto", "lets writes go on without a slow or crashed node"},
+            {"cluster min-members 1", "lets the last replica take writes alone"},
             {"cluster recover --lost 2,3", "reports what is left without nodes 2 and 3"}),
         .also = "plan stage commit leave replace recover quorum lag",
         .options = CLI_CLUSTER,

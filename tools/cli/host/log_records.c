@@ -43,6 +43,8 @@ static const char *command_name(enum command_type type)
         return "move";
     case COMMAND_LOCATE:
         return "locate";
+    case COMMAND_FILES:
+        return "files";
     case COMMAND_TUNE:
         return "tune";
     case COMMAND_CLASS:

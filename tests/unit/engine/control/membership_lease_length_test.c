@@ -89,7 +89,6 @@ static void a_member_takes_no_longer_lease_than_it_said(void **unused)
     sim_end(sim);
 }
 
-/* Whoever leads has the say, so it is changed once all are. */
 static void min_members_is_changed_node_by_node(void **unused)
 {
     (void)unused;

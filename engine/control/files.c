@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * No single file decides for the cluster (rule 19). A member reports the policy of its file with
+ * each heartbeat, until it finds it in the cluster state. The leader only records these reports.
+ * The state decides what follows from them (engine/cluster/state_policy.c), and each node copies
+ * the result into m->config, where all of control reads it.
+ *
+ * Below level 6, the state cannot store a policy, so the leader uses its own file. For the two keys
+ * on which acknowledged writes depend, it first compares that with what the others say in PRESENT.
+ */
+#include "engine/control/peers/peers.h"
+
+/* ---- each member ---- */
+
+static struct policy policy_of(const struct membership_config *config, uint16_t min_members)
+{
+    return (struct policy){.value = {
+                               [POLICY_MIN_MEMBERS] = min_members != 0 ? min_members : 1,
+                               [POLICY_START_ALONE] = config->start_alone,
+                               [POLICY_TRUST_SYNC] = config->trust_sync,
+                               [POLICY_MAX_LAG] = config->max_lag,
+                               [POLICY_VOTERS] = config->voters,
+                               [POLICY_VOTER_AWAY] = config->voter_away_ns,
+                               [POLICY_DATA_AWAY] = config->data_away_ns,
+                               [POLICY_COMPARE_EVERY] = config->compare_ns,
+                           }};
+}
+
+static void configure(struct membership_config *config, const struct policy *policy)
+{
+    if (config->restart_wait_ns == config->data_away_ns) /* which is its default */
+        config->restart_wait_ns = policy->value[POLICY_DATA_AWAY];
+    config->start_alone = policy->value[POLICY_START_ALONE] != 0;
+    config->trust_sync = policy->value[POLICY_TRUST_SYNC] != 0;
+    config->max_lag = (uint32_t)policy->value[POLICY_MAX_LAG];
+    config->voters = (uint16_t)policy->value[POLICY_VOTERS];
+    config->voter_away_ns = policy->value[POLICY_VOTER_AWAY];
+    config->data_away_ns = policy->value[POLICY_DATA_AWAY];
+    config->compare_ns = policy->value[POLICY_COMPARE_EVERY];
+}
+
+void files_begin(struct membership *m)
+{
+    if (m->config.voters != 0)
+        m->config.voters = m->peers.voters;
+    m->files.own = policy_of(&m->config, m->control->config.spec.class.min_members);
+    TORC_ASSERT(policy_is_sound(&m->files.own));
+}
+
+static struct policy in_force(const struct membership *m)
+{
+    struct policy policy = policy_of(&m->config, m->state.class[0].min_members);
+    policy.value[POLICY_MAX_LAG] = later_of(m->state.max_lag.setting, WIRE_MAX_LAG_OFF);
+    return policy;
+}
+
+uint64_t files_in_force(const struct membership *m, enum policy_key key)
+{
+    return in_force(m).value[key];
+}
+
+void files_applied(struct membership *m)
+{
+    struct file_policy *files = &m->files;
+    if (m->state.policy.is_stored)
+        configure(&m->config, &m->state.policy.wanted);
+    files->is_unrecorded = m->state.level >= LEVEL_0_6 && own_incarnation_is_up(m) &&
+                           !state_file_says(&m->state.member[own_slot(m)], &files->own);
+    const struct policy used = in_force(m);
+    files->may_differ = false;
+    for (unsigned key = 0; key < POLICY_KEYS; key++)
+        files->may_differ |= files->own.value[key] != used.value[key] &&
+                             !policy_is_unset(key, files->own.value[key]);
+}
+
+void files_report(struct membership *m, const struct peer *leader)
+{
+    TORC_ASSERT(m->state.level >= LEVEL_0_6);
+    if (leader == NULL) {
+        m->files.has_news = true;
+        return;
+    }
+    struct WIRE_PACKED {
+        struct wire_report head;
+        struct wire_fact fact[POLICY_KEYS];
+    } out = {0};
+    for (unsigned key = 0; key < POLICY_KEYS; key++)
+        out.fact[key] = (struct wire_fact){
+            .what = WIRE_FACT_FILE, .partition = key, .chain_epoch = m->files.own.value[key]};
+    m->counters.reports_sent += packet_send(m, leader, WIRE_FRAME_REPORT, &out, sizeof out);
+}
+
+/* ---- the leader records the files ---- */
+
+void files_note(struct membership *m, uint32_t id, const struct wire_fact *fact, size_t facts)
+{
+    struct peer *peer = peer_find(m, id);
+    struct policy says;
+    if (peer == NULL || facts != POLICY_KEYS || m->state.level < LEVEL_0_6)
+        return;
+    for (unsigned key = 0; key < POLICY_KEYS; key++) {
+        if (fact[key].what != WIRE_FACT_FILE || fact[key].partition != key)
+            return;
+        says.value[key] = fact[key].chain_epoch;
+    }
+    if (!policy_is_sound(&says))
+        return;
+    peer->file = says;
+    peer->file_of = peer->incarnation;
+    m->files.has_news = true;
+}
+
+/* Returns the file of a member that is up; NULL: its present incarnation has not reported it. */
+static const struct policy *reported_by(struct membership *m, const struct state_member *member)
+{
+    if (member->id == own_id(m))
+        return own_incarnation_is_up(m) ? &m->files.own : NULL;
+    const struct peer *peer = peer_of(m, member);
+    return peer != NULL && peer->file_of == member->incarnation ? &peer->file : NULL;
+}
+
+/* True if the member runs as the incarnation that the state has. */
+static bool is_heard(struct membership *m, const struct state_member *member)
+{
+    if (member->id == own_id(m))
+        return own_incarnation_is_up(m);
+    const struct peer *peer = peer_of(m, member);
+    return peer != NULL && peer_is_heard(m, peer);
+}
+
+/* Records one file, for all members that have reported the same. The others report again. */
+static bool propose_records(struct membership *m)
+{
+    struct command_files command = {0};
+    unsigned count = 0;
+    bool is_edit = false, all_are_heard = true;
+    m->files.has_news = false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state != STATE_UP)
+            continue;
+        all_are_heard &= is_heard(m, member);
+        const struct policy *says = reported_by(m, member);
+        if (says == NULL || state_file_says(member, says) || count == COMMAND_FILES_MAX ||
+            (count > 0 && !policy_equals(says, &command.says)))
+            continue;
+        command.says = *says;
+        command.id[count++] = member->id;
+        is_edit |= member->file.is_known != 0;
+    }
+    /* An edit is compared with the files of those that are up, so a failed one goes down first. */
+    if (count == 0 || (is_edit && !all_are_heard))
+        return false;
+    command.head = command_head(COMMAND_FILES, count);
+    return consensus_propose(m, &command);
+}
+
+/* ---- the leader acts on the policy ---- */
+
+/*
+ * For a cluster without a stored policy: true if another member's file may say something else than
+ * this node's. A member that has failed since this node started still counts, so that its crash
+ * changes nothing. A member of an older release does not say what its file has.
+ */
+static bool is_contradicted(const struct membership *m, enum policy_key key)
+{
+    TORC_ASSERT(key == POLICY_MIN_MEMBERS || key == POLICY_TRUST_SYNC);
+    for (uint16_t i = 0; i < m->peers.count && level_own(m) >= LEVEL_0_6; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        const struct state_member *member = state_member(&m->state, peer->id);
+        const struct wire_promises its = peer->promises;
+        if (member == NULL)
+            continue;
+        if (member->state == STATE_UP && peer->incarnation == 0)
+            return true; /* until it answers, or is down */
+        const uint8_t value = key == POLICY_MIN_MEMBERS ? its.min_members : its.trust_sync;
+        if (its.min_members != 0 && value != m->files.own.value[key])
+            return true;
+    }
+    return false;
+}
+
+bool files_trust_sync(const struct membership *m)
+{
+    return m->config.trust_sync && m->state.level >= LEVEL_0_4 &&
+           (m->state.policy.is_stored || !is_contradicted(m, POLICY_TRUST_SYNC));
+}
+
+/* True while a cluster that began with one node is still too small for a higher min_members. */
+static bool is_growing(const struct membership *m, uint8_t wanted)
+{
+    const struct state *state = &m->state;
+    if (!m->config.start_alone || wanted < state->class[0].min_members)
+        return false;
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_full_up(state, p) < wanted &&
+            state_full_up(state, p) < state_class_of(state, p)->replicas)
+            return true;
+    return false;
+}
+
+static bool propose_min_members(struct membership *m)
+{
+    const struct state *state = &m->state;
+    const struct policy *policy = state->policy.is_stored ? &state->policy.wanted : &m->files.own;
+    const uint8_t wanted = (uint8_t)policy->value[POLICY_MIN_MEMBERS];
+    if (state->class[0].min_members == wanted ||
+        wanted > state_settings_aim(&state->class[0], NULL).replicas || is_growing(m, wanted))
+        return false;
+    if (!state->policy.is_stored &&
+        (state->level >= LEVEL_0_6 || is_contradicted(m, POLICY_MIN_MEMBERS)))
+        return false;
+    const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
+    return consensus_propose(m, &tune);
+}
+
+bool files_propose(struct membership *m)
+{
+    TORC_ASSERT(m->leader.leading && m->state.claimed);
+    return propose_min_members(m) || (m->files.has_news && propose_records(m));
+}

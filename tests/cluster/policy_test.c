@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The settings that the cluster stores (rule 19), in clusters whose members have different files.
+ */
+#include <stdlib.h>
+
+#include "tests/cluster/lending_fixture.h"
+#include "tests/harness/group.h"
+#include "tests/harness/health.h"
+#include "tests/harness/upgrade.h"
+
+#define S     (1000 * MS)
+#define NODES 3u
+
+static struct world *world;
+
+/* What the node reads at its next start. */
+static struct node_config *file_of(unsigned id)
+{
+    return &world->node[id].config;
+}
+
+static void create(struct world_config config)
+{
+    config.partitions = 1;
+    config.protect = SEAL_NONE; /* operator_ask has no key */
+    config.restart_wait_ns = WORLD_NO_RESTART_WAIT;
+    world = world_create(&config);
+}
+
+static void settle(void)
+{
+    world_run(world, 2 * S);
+}
+
+static void begin(struct world_config config)
+{
+    create(config);
+    settle();
+    durable_whole(world);
+}
+
+/* All nodes run this release, but the upgrade is not finished. */
+static void begin_at_level_5(struct world_config config)
+{
+    config.older = 1;
+    config.older_level = LEVEL_0_5;
+    begin(config);
+    upgrade_nodes(world);
+    settle();
+}
+
+static void crash(unsigned id)
+{
+    world_kill(world, id);
+    settle();
+}
+
+static void restart(unsigned id)
+{
+    world_stop(world, id);
+    world_start(world, id);
+    settle();
+}
+
+static void edit_min_members(unsigned id, uint16_t count)
+{
+    file_of(id)->ring.class.min_members = count;
+    restart(id);
+}
+
+static unsigned ask(enum wire_verb verb, uint32_t id, uint32_t value)
+{
+    return operator_ask(world, &(struct wire_admin){.verb = verb, .id = id, .first = value}).status;
+}
+
+static void elect(unsigned id)
+{
+    assert_int_equal(ask(WIRE_VERB_TRANSFER, id, 0), TORC_STATUS_OK);
+    world_run(world, S);
+    assert_int_equal(world_leader(world), id);
+}
+
+static unsigned min_members(void)
+{
+    return world_newest(world)->class[0].min_members;
+}
+
+static bool has_notice(unsigned id)
+{
+    return health_has(world, id, CONDITION(setting_unapplied));
+}
+
+/* Counts the lines with these words among those that the node has logged since the last call. */
+static unsigned logged(unsigned id, const char *words)
+{
+    unsigned lines = 0;
+    for (const char *line; (line = control_event(world_node(world, id)->control)) != NULL;)
+        lines += strstr(line, words) != NULL;
+    return lines;
+}
+
+static bool status_has(unsigned id, const char *text)
+{
+    uint32_t bytes;
+    return strstr(control_status_text(world_node(world, id)->control, &bytes), text) != NULL;
+}
+
+/* ---- files ---- */
+
+static void edit_every_key(unsigned id)
+{
+    struct membership_config *config = &file_of(id)->membership;
+    config->start_alone = config->trust_sync = true;
+    config->max_lag = 20000;
+    config->voters = 3;
+    config->voter_away_ns = 90 * S;
+    config->data_away_ns = 1500 * MS;
+    config->compare_ns = 7200 * S;
+    edit_min_members(id, 1);
+}
+
+static void settings_change_with_the_last_file_and_with_no_election(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    for (unsigned id = 1; id < NODES; id++) {
+        edit_every_key(id);
+        elect(id);
+        assert_true(
+            status_has(id, "cluster.min_members 2\ncluster.start_alone no\ncluster.trust_sync no\n"
+                           "cluster.max_lag auto\ncluster.voter_away 1m\ncluster.data_away 3s\n"
+                           "cluster.compare_every 0s\n"));
+        assert_true(status_has(id, "torc cluster min-members 1 (file: 1, cluster: 2)"));
+        assert_true(status_has(id, "(file: 1500ms, cluster: 3s)"));
+        assert_true(has_notice(HEALTH_CLUSTER) && !has_notice(NODES) && health_is_ok(world));
+        assert_int_equal(logged(id, "has changed from"), 0);
+    }
+    edit_every_key(NODES);
+    for (unsigned id = 1; id <= NODES; id++) {
+        assert_true(status_has(id,
+            "cluster.min_members 1\ncluster.start_alone yes\ncluster.trust_sync yes\n"
+            "cluster.max_lag 20ms\ncluster.voters 3\ncluster.voter_away 90s\n"
+            "cluster.data_away 1500ms\ncluster.compare_every 2h\n"));
+        assert_int_equal(logged(id, "by the members' files"), POLICY_KEYS);
+    }
+    assert_false(has_notice(HEALTH_CLUSTER));
+    world_destroy(world);
+}
+
+static void a_crash_of_the_last_member_that_disagrees_changes_nothing(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    edit_min_members(1, 1);
+    edit_min_members(2, 1);
+    crash(3);
+    restart(1);
+    restart(2);
+    assert_int_equal(min_members(), 2);
+    world_destroy(world);
+}
+
+static void edited_files_count_while_a_member_is_down(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    for (unsigned id = 1; id <= NODES; id++)
+        world_kill(world, id);
+    for (unsigned id = 1; id < NODES; id++) {
+        file_of(id)->ring.class.min_members = 1;
+        world_start(world, id);
+    }
+    world_run(world, 3 * S);
+    assert_int_equal(min_members(), 1);
+    world_start(world, 3);
+    settle();
+    elect(3);
+    assert_int_equal(min_members(), 1);
+    assert_true(has_notice(3));
+    world_destroy(world);
+}
+
+static void a_new_cluster_does_not_depend_on_its_first_leader(void **unused)
+{
+    (void)unused;
+    for (unsigned odd = 1; odd <= NODES; odd++) {
+        create(world_shipped());
+        file_of(odd)->ring.class.min_members = 1;
+        file_of(odd)->membership.max_lag = WIRE_MAX_LAG_UNSET;
+        file_of(odd)->membership.trust_sync = true;
+        for (unsigned id = 1; id <= NODES; id++) { /* so that the same node wins each time */
+            world_kill(world, id);
+            world_start(world, id);
+        }
+        settle();
+        assert_int_equal(min_members(), 2);
+        assert_true(status_has(odd, "cluster.trust_sync no\ncluster.max_lag auto\n"));
+        world_destroy(world);
+    }
+}
+
+/* ---- commands ---- */
+
+static void the_command_makes_a_read_only_chain_writable(void **unused)
+{
+    (void)unused;
+    struct hand hand;
+    begin(world_shipped_pair());
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 0), TORC_STATUS_INVALID);
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 3), TORC_STATUS_INVALID);
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 257), TORC_STATUS_INVALID);
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 2), TORC_STATUS_OK);
+    crash(2);
+    assert_true(state_is_read_only(world_newest(world), 0));
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 1), TORC_STATUS_OK);
+    settle();
+    durable_open(&hand, world, 1);
+    durable_put(&hand, 0, 0, 1);
+    assert_int_equal(logged(3, "min_members has changed from 2 to 1 by an operator's command"), 1);
+    world_destroy(world);
+}
+
+static void only_edits_of_all_files_undo_a_command(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 3), TORC_STATUS_OK);
+    assert_int_equal(ask(WIRE_VERB_MAX_LAG, 0, WIRE_MAX_LAG_OFF), TORC_STATUS_OK);
+    edit_min_members(1, 3);
+    edit_min_members(1, 2);
+    for (unsigned id = 1; id <= NODES; id++) {
+        elect(id);
+        assert_int_equal(min_members(), 3);
+        edit_min_members(id, 1);
+    }
+    assert_int_equal(min_members(), 1);
+    assert_int_equal(state_max_lag_ns(world_newest(world)), 0);
+    world_destroy(world);
+}
+
+static void a_snapshot_has_the_policy_and_the_files(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 3), TORC_STATUS_OK);
+    edit_min_members(1, 1);
+    struct state *state = &leader_of(world)->state;
+    const struct state_policy policy = state->policy;
+    const struct state_file file = state->member[0].file;
+    const size_t bytes = state_image_bytes(state);
+    uint8_t *image = malloc(bytes);
+    state_image_write(state, image);
+    state->policy = (struct state_policy){0};
+    assert_true(state_image_read(state, image, bytes));
+    assert_memory_equal(&state->policy, &policy, sizeof policy);
+    assert_memory_equal(&state->member[0].file, &file, sizeof file);
+    state->member[0].file.says.value[POLICY_MIN_MEMBERS] = 0;
+    state_image_write(state, image);
+    assert_false(state_image_read(state, image, bytes));
+    free(image);
+    world_destroy(world);
+}
+
+/* ---- below level 6 ---- */
+
+static void level_5_needs_the_files_of_all_running_members(void **unused)
+{
+    (void)unused;
+    begin_at_level_5(world_shipped());
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 1), TORC_STATUS_UPGRADE);
+    for (unsigned id = 1; id < NODES; id++) {
+        file_of(id)->membership.trust_sync = true;
+        edit_min_members(id, 1);
+        elect(id);
+        assert_true(has_notice(id));
+    }
+    crash(3);
+    assert_int_equal(min_members(), 2);
+    assert_false(files_trust_sync(leader_of(world)));
+    restart(1);
+    restart(2);
+    assert_int_equal(min_members(), 1);
+    assert_true(files_trust_sync(leader_of(world)));
+    world_destroy(world);
+}
+
+static void an_upgrade_keeps_what_is_in_force(void **unused)
+{
+    (void)unused;
+    begin_at_level_5(world_shipped());
+    assert_int_equal(ask(WIRE_VERB_MAX_LAG, 0, WIRE_MAX_LAG_OFF), TORC_STATUS_OK);
+    edit_min_members(1, 1);
+    edit_min_members(2, 1);
+    elect(1);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    settle();
+    assert_true(status_has(1, "cluster.settings_stored yes"));
+    assert_int_equal(min_members(), 2);
+    assert_int_equal(state_max_lag_ns(world_newest(world)), 0);
+    world_destroy(world);
+}
+
+TEST_GROUP(policy)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(settings_change_with_the_last_file_and_with_no_election),
+        cmocka_unit_test(a_crash_of_the_last_member_that_disagrees_changes_nothing),
+        cmocka_unit_test(edited_files_count_while_a_member_is_down),
+        cmocka_unit_test(a_new_cluster_does_not_depend_on_its_first_leader),
+        cmocka_unit_test(the_command_makes_a_read_only_chain_writable),
+        cmocka_unit_test(only_edits_of_all_files_undo_a_command),
+        cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),
+        cmocka_unit_test(level_5_needs_the_files_of_all_running_members),
+        cmocka_unit_test(an_upgrade_keeps_what_is_in_force),
+    };
+    return GROUP_RUN(tests);
+}
