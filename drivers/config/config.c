@@ -8,6 +8,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/config/config_advice.h"
 #include "drivers/config/config_internal.h"
 #include "drivers/config/config_syntax.h"
 #include "engine/control/control.h"
@@ -26,6 +27,8 @@ int host_config_parse(
     int result = config_read(&report, config);
     if (result == 0)
         result = config_check(config, &report);
+    if (result == 0)
+        config_find_advice(config, &report);
     yaml_document_delete(&document);
     if (result != 0)
         host_config_free(config);

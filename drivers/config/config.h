@@ -145,6 +145,7 @@ struct host_config {
     uint32_t slots;       /* for vnodes, of each worker */
     uint16_t sessions;    /* that each vnode has memory for */
     bool has_auto_partitions, has_default_replicas; /* these follow from the members */
+    uint32_t advice; /* a bit for each row of config_advice that applies */
 };
 
 static inline bool host_binds(const struct host_config *config)

@@ -51,24 +51,38 @@ static yaml_node_t *sequence_get(
     return found;
 }
 
-yaml_mark_t config_locate(const struct config_report *report, const char *path)
+/* The value of a path, or NULL. *mark is the place of the deepest key that exists. */
+static yaml_node_t *path_get(
+    const struct config_report *report, const char *path, yaml_mark_t *mark)
 {
-    yaml_mark_t mark = {0};
     yaml_node_t *node = yaml_document_get_root_node(report->document);
     while (node != NULL && *path != 0) {
         if (*path == '[') {
             char *end = NULL;
-            node = sequence_get(report->document, node, strtoul(path + 1, &end, 10), &mark);
+            node = sequence_get(report->document, node, strtoul(path + 1, &end, 10), mark);
             path = *end == ']' ? end + 1 : end;
         } else {
             char key[KEY_BYTES];
             const size_t length = strcspn(path, ".[");
             snprintf(key, sizeof key, "%.*s", (int)length, path);
-            node = mapping_get(report->document, node, key, &mark);
+            node = mapping_get(report->document, node, key, mark);
             path += length;
         }
         path += *path == '.';
     }
+    return node;
+}
+
+bool config_states(const struct config_report *report, const char *path)
+{
+    yaml_mark_t mark;
+    return path_get(report, path, &mark) != NULL;
+}
+
+yaml_mark_t config_locate(const struct config_report *report, const char *path)
+{
+    yaml_mark_t mark = {0};
+    const yaml_node_t *node = path_get(report, path, &mark);
     const char *text = config_scalar(node);
     return node != NULL && text != NULL && *text != 0 ? node->start_mark : mark;
 }

@@ -31,6 +31,9 @@ int config_wrong(const struct config_report *report, const char *path, const cha
  */
 yaml_mark_t config_locate(const struct config_report *report, const char *path);
 
+/* True if the document has that path. */
+bool config_states(const struct config_report *report, const char *path);
+
 /* The text of a scalar; NULL: the node is none. */
 const char *config_scalar(const yaml_node_t *node);
 

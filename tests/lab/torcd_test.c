@@ -207,6 +207,14 @@ static void test_a_missing_driver_ends_it_at_once_in_one_line(void **state)
     torcd_cluster_end(&cluster);
 }
 
+/* The text has standard error, too. */
+static const char *behind_advice(const char *text)
+{
+    while (strstr(text, "torcd: advice: ") == text)
+        text = strchr(text, '\n') + 1;
+    return text;
+}
+
 static void test_a_check_says_that_a_file_is_good_and_starts_nothing(void **state)
 {
     (void)state;
@@ -217,10 +225,11 @@ static void test_a_check_says_that_a_file_is_good_and_starts_nothing(void **stat
     const char *const arguments[] = {"--check", "--config", torcd_config(&cluster, 3), NULL};
     assert_int_equal(torcd_run(arguments, text, sizeof text), 0);
     snprintf(expected, sizeof expected, "%s: good: node 3 (n3)\n", torcd_config(&cluster, 3));
-    assert_string_equal(text, expected);
+    assert_string_equal(behind_advice(text), expected);
+    assert_non_null(strstr(text, "torcd: advice: without cluster.durability, "));
     const char *const by_name_alone[] = {torcd_config(&cluster, 3), "--check", NULL};
     assert_int_equal(torcd_run(by_name_alone, text, sizeof text), 0);
-    assert_string_equal(text, expected);
+    assert_string_equal(behind_advice(text), expected);
     torcd_cluster_end(&cluster);
 }
 

@@ -17,6 +17,7 @@
 #include <torc/node.h>
 #include <torc/version.h>
 
+#include "drivers/config/config_advice.h"
 #include "drivers/config/printable.h"
 #include "drivers/host/host.h"
 #include "tools/common/daemon.h"
@@ -285,6 +286,19 @@ static void tell_unresolved(const struct host_config *config)
     }
 }
 
+static void tell_omitted_keys(const struct host_config *config)
+{
+    char text[TORC_NODE_ERROR_BYTES];
+    for (unsigned i = 0; i < CONFIG_ADVICE_ROWS; i++) {
+        const struct config_advice *row = &config_advice[i];
+        if (!config_needs_advice(config, i))
+            continue;
+        snprintf(text, sizeof text, "advice: without %s, %s; %s", row->key, row->consequence,
+            row->remedy);
+        complain(text);
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments = {0};
@@ -313,6 +327,7 @@ int main(int argc, char **argv)
         result = EXIT_FAILURE;
     } else {
         tell_unresolved(&node->config);
+        tell_omitted_keys(&node->config);
         printf(
             "%s: good: node %u (%s)\n", arguments.config, torc_node_id(node), torc_node_name(node));
         result = EXIT_SUCCESS;

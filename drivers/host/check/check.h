@@ -31,7 +31,7 @@ enum check_state {
 };
 
 /* Room for what a host may be called upon to provide; each is named once. */
-#define CHECK_LINES_MAX 40u
+#define CHECK_LINES_MAX 48u
 #define CHECK_PATH      512u
 
 struct check_line {

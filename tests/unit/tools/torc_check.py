@@ -77,7 +77,8 @@ def run(text, changes=None, links=None, arguments=("--json",)):
                           text=True, env={**os.environ, "TORC_CHECK_ROOT": there}, timeout=20)
 
 
-def lines(text, changes=None, links=None):
+def lines(text, changes=None, links=None, names=None):
+    """The lines with these names; by default those about the host."""
     done = run(text, changes, links)
     same("says nothing on stderr", done.stderr, "")
     it = json.loads(done.stdout)
@@ -86,18 +87,19 @@ def lines(text, changes=None, links=None):
     same("fields of each", {frozenset(line) for line in it["checks"]},
          {frozenset(("name", "state", "what", "command"))})
     same("each once", len({line["name"] for line in it["checks"]}), len(it["checks"]))
-    same("the same ones always", [line["name"] for line in it["checks"]], NAMES)
+    same("the same ones always", [line["name"] for line in it["checks"]], NAMES + KEYS)
     lacks = [line for line in it["checks"] if line["state"] == "missing"]
     same("missing", it["missing"], len(lacks))
     same("exits", done.returncode, 1 if lacks else 0)
     same("what is missing can be mended", all(line["command"] for line in lacks), True)
-    return {line["name"]: line for line in it["checks"]}
+    return {line["name"]: line for line in it["checks"] if line["name"] in (names or NAMES)}
 
 
 NAMES = ["cpus", "cpu_limit", "idle_cpus", "isolated_cpus", "clock", "memory", "memory_total", "data", "partitions",
          "disk_space", "numa_memory", "numa_balancing", "thp", "locked_memory", "open_files", "data_dir", "address",
          "mtu", "receive_buffers", "send_buffers", "kernel_traffic", "other_ports", "device", "iommu", "rights",
          "dpdk_driver", "receive_delay", "numa", "hugepages", "hugetlbfs", "steering"]
+KEYS = ["votes", "durability", "min_members", "max_lag", "form", "memory_default"]
 
 
 def lacks(name, command, text, changes=None, links=None, state="missing"):
@@ -116,6 +118,21 @@ def nothing_missing():
         same(name, found[name]["state"], "ok")
     near = lines(config(), {"sys/class/net/lo/device/numa_node": "1\n"})
     same("with sockets, too, workers run on the card's NUMA node", near["numa"]["state"], "ok")
+
+
+def omitted_keys():
+    def advice(top="", cluster="", nodes=3):
+        members = ", ".join(f"{{id: {i}, name: n{i}, address: 127.0.0.{i}}}" for i in range(1, nodes + 1))
+        text = f"node: 1\n{top}cluster: {{name: t, partitions: 4, {cluster}members: [{members}]}}\n"
+        same("advice leaves the exit status", run(text).returncode, 0)
+        return [name for name, line in lines(text, names=KEYS).items() if line["state"] == "advice"]
+
+    top = f"data_dir: {root}\nmemory: {{kv: 64MiB}}\n"
+    same("the smallest file", advice(), ["votes", "durability", "min_members", "max_lag", "memory_default"])
+    same("with a data_dir", advice(top), ["durability", "min_members", "max_lag", "form"])
+    same("a pair", advice(top, nodes=2), ["durability", "min_members", "form"])
+    same("one node", advice(top, nodes=1), ["durability"])
+    same("stated defaults", advice(top, "durability: memory, Min-Members: 1, max_lag: off, form: auto, "), [])
 
 
 def processors():
@@ -454,7 +471,7 @@ def a_wrong_configuration():
 
 
 checks = [nothing_missing, processors, isolated, clock, memory_and_limits, data_folder, sockets, in_words,
-          sizes, cpu_limits, pages, a_wrong_configuration]
+          sizes, cpu_limits, pages, a_wrong_configuration, omitted_keys]
 if "is not a driver" in run(dpdk("net_null0")).stderr:
     print("without DPDK: its devices are left out")
 else:
