@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The settings that the cluster stores (rule 19), in clusters whose members have different files.
+ * The settings that the cluster stores (rule 19), in clusters whose members have different files,
+ * and what the status says of their effect.
  */
 #include <stdlib.h>
 
@@ -301,6 +302,73 @@ static void an_upgrade_keeps_what_is_in_force(void **unused)
     world_destroy(world);
 }
 
+/* ---- the status ---- */
+
+static void assert_safety(unsigned id, const char *words)
+{
+    json_t *status = health_verdict(world, id);
+    if (strstr(status_text(status, "safety_text"), words) == NULL)
+        fail_msg("no \"%s\" in: %s", words, status_text(status, "safety_text"));
+    json_decref(status);
+}
+
+static long long up_since_ms(unsigned id)
+{
+    json_t *status = health_verdict(world, world_leader(world));
+    const long long ms =
+        status_number(json_array_get(json_object_get(status, "members"), id - 1), "since_ms");
+    json_decref(status);
+    return ms;
+}
+
+static void a_member_that_lags_is_no_copy_but_stays_up(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    elect(1);
+    restart(3);
+    const long long since_ms = up_since_ms(3);
+    assert_int_not_equal(since_ms, 0);
+    assert_safety(1, "the loss of 2 nodes, or a power failure of all (3 copies on disk");
+    assert_true(world_accuse(world, 3));
+    world_pause(world, 3, 200 * MS);
+    world_run(world, 150 * MS);
+    assert_safety(1, "the loss of 1 node, or a power failure of all (2 copies on disk");
+    settle();
+    assert_safety(1, "(3 copies on disk, min_members 2)");
+    assert_int_equal(up_since_ms(3), since_ms);
+    restart(3);
+    assert_true(up_since_ms(3) > since_ms);
+    world_destroy(world);
+}
+
+static void the_status_promises_no_more_than_is_left(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped_pair();
+    config.class.durability = RING_DURABILITY_MEMORY;
+    config.places = 3;
+    begin(config);
+    struct wire_admin request = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_bucket bucket = {.name = "own"};
+    const struct ring_image_class class = {
+        .partitions = 1, .replicas = 1, .hash = TORC_HASH_XXH3, .kv_blocks = 20};
+    memcpy(request.bucket, &bucket, sizeof bucket);
+    memcpy(request.class, &class, sizeof class);
+    assert_int_equal(operator_ask(world, &request).status, TORC_STATUS_OK);
+    settle();
+    assert_safety(3, "the loss of 1 node, but not a power failure of all (2 copies in memory, "
+                     "min_members 1); but bucket own has 1 copy in memory");
+    crash(2);
+    assert_safety(3, "neither the loss nor a restart of its node (1 copy in memory");
+    crash(1);
+    assert_false(status_has(3, "\nsafety."));
+    world_start(world, 1);
+    settle();
+    assert_safety(3, "some acknowledged writes have no copy in service");
+    world_destroy(world);
+}
+
 TEST_GROUP(policy)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +381,8 @@ TEST_GROUP(policy)
         cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),
         cmocka_unit_test(level_5_needs_the_files_of_all_running_members),
         cmocka_unit_test(an_upgrade_keeps_what_is_in_force),
+        cmocka_unit_test(a_member_that_lags_is_no_copy_but_stays_up),
+        cmocka_unit_test(the_status_promises_no_more_than_is_left),
     };
     return GROUP_RUN(tests);
 }

@@ -80,6 +80,7 @@ lab_tests = {
   'lab-rolling': files('lab_rolling'),
   'lab-ready': files('lab_ready'),
   'lab-http': files('../http/lab_http'),
+  'lab-page': files('../http/lab_page'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),
   'client-watch': files('client_watch'),

@@ -127,6 +127,8 @@ static void take_status(json_t *status, char *name, char *value)
         take_chains(status, name + 6, value);
     else if (strncmp(name, "bucket.", 7) == 0)
         status_add_row(status, "buckets", "bucket", name + 7, value);
+    else if (strncmp(name, "safety.", 7) == 0)
+        status_add_row(status, "safety", "group", name + 7, value);
     else if (strncmp(name, "change.", 7) == 0)
         status_add_row(status, "changes", "group", name + 7, value);
     else if (strncmp(name, "differs.", 8) == 0)
@@ -147,8 +149,8 @@ static json_t *count_unlisted(const json_t *status)
 
 json_t *status_json(char *text)
 {
-    json_t *status = json_pack(
-        "{s[] s[] s[] s[] s[]}", "members", "chains", "differences", "buckets", "changes");
+    json_t *status = json_pack("{s[] s[] s[] s[] s[] s[]}", "members", "chains", "differences",
+        "buckets", "changes", "safety");
     status_parse(status, text, take_status);
     if (json_object_get(status, "chains.unlisted") == NULL)
         json_object_set_new(status, "chains.unlisted", count_unlisted(status));

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "tools/common/safety.h"
+
 #include "engine/wire/level.h"
 
 #define TEXT_BYTES          512u
@@ -303,6 +305,7 @@ enum severity verdict_finish(json_t *status)
     judge_heads(status);
     judge_partitions(status);
     judge_settings(status);
+    safety_add_text(status);
     const json_t *first = json_array_get(list_of(status), 0);
     const enum severity worst = first != NULL ? severity_of(first) : SEVERITY_NOTICE;
     json_object_set_new(

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Judges a status (status_json.h) by the table of conditions. It adds two fields to the status:
+ * Judges a status (status_json.h) by the table of conditions. It adds these fields to the status:
  *
  *   conditions   [{name, severity, node, text}], the worst first; node is null for the cluster's.
  *                since_ms is added where a node knows when the condition began
  *   health       "ok", "warning" or "critical"
+ *   safety_text  what an acknowledged write survives (safety.h)
  *
  * torc passes the leader's status, and adds every member. torcd knows only its own.
  */

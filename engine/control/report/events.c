@@ -50,6 +50,7 @@ enum seen_state {
 struct seen_member {
     uint32_t id;
     enum seen_state state;
+    enum seen_state lasting; /* the last one other than SEEN_LAGGING; since_ms is about it */
     uint64_t incarnation;
     bool has_restarted; /* it last came up as a new process */
     uint64_t since_ms;  /* time of day; 0: before this node came up */
@@ -233,13 +234,16 @@ static void see_member(struct membership *m, uint16_t slot, enum seen_state stat
     }
     if (seen->state == SEEN_DOWN || seen->incarnation != member->incarnation)
         seen->has_restarted = seen->incarnation != member->incarnation;
+    const enum seen_state lasting = state == SEEN_LAGGING ? seen->lasting : state;
     if (events->is_current) {
         const bool is_lag =
             state == SEEN_LAGGING || (seen->state == SEEN_LAGGING && state == SEEN_UP);
         log_event(m, is_lag ? ABOUT_LAG : ABOUT_MEMBERS, "member %u (%s) %s (epoch %lu)", seen->id,
             seen->name, change_text(seen, state, member), m->state.epoch);
-        seen->since_ms = clocks_own_ms(m);
+        if (lasting != seen->lasting || seen->incarnation != member->incarnation)
+            seen->since_ms = clocks_own_ms(m);
     }
+    seen->lasting = lasting;
     seen->state = state;
     seen->incarnation = state != SEEN_NO_MEMBER ? member->incarnation : 0;
     events->is_counted = false;

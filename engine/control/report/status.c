@@ -318,6 +318,31 @@ struct chain_counts status_count_chains(struct membership *m)
     return counts;
 }
 
+/* For each class that has a bucket: the fewest copies in service that an acknowledged write has.
+ * A joiner is none, and so neither is a member that lags. Without a leader, nothing is known. */
+static void status_safety(struct membership *m, struct text *text)
+{
+    const struct state *state = &m->state;
+    bool ends[TORC_NODES_MAX] = {false};
+    if (!state->claimed || consensus_leader_id(m) == 0)
+        return;
+    for (uint16_t i = 0; i < state->slots; i++)
+        ends[i] = is_ending(m, &state->member[i]);
+    for (uint16_t i = 0; i < state->classes; i++) {
+        const struct ring_class *class = &state->class[i];
+        const struct ring_bucket *bucket = state_bucket_in(state, i, NULL);
+        uint64_t copies = class->replicas;
+        if (bucket == NULL)
+            continue;
+        for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+            copies =
+                earlier(copies, earlier(state_full_up(state, p), chain_holders(state, p, ends)));
+        text_format(text, "safety.%u name=%s copies=%lu min_members=%u durability=%s\n", i,
+            bucket->name, copies, class->min_members,
+            class->durability == RING_DURABILITY_DISK ? "disk" : "memory");
+    }
+}
+
 static void status_chains(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
@@ -509,6 +534,7 @@ static void status_lines(struct membership *m, struct text *text)
     racks_tell(m, text);
     status_memory(m, text);
     status_chains(m, text);
+    status_safety(m, text);
     digests_tell(m, text);
     struct holding holding[TORC_NODES_MAX] = {0};
     struct stop_verdict stop[TORC_NODES_MAX] = {0};

@@ -154,7 +154,8 @@ const struct cli_verb cli_verbs_status[] = {
             "One that is short of replicas is still served, unless it has fewer than "
             "cluster.min_members. An unavailable one has no running replica. A replica is joining "
             "while it is copied to a node, and leaving while a node gives it up. The epoch grows "
-            "with each change of the ring, and the term with each election of a leader.\n\n"
+            "with each change of the ring, and the term with each election of a leader. The second "
+            "line says what an acknowledged write survives right now.\n\n"
             "The table has a row for each node: how many replicas it holds, and of how many "
             "partitions it is the head (accepts writes) or the tail (answers them). Voters elect "
             "the leader. lease is the time left until the node is replaced, if it stops answering "
@@ -173,6 +174,10 @@ const struct cli_verb cli_verbs_status[] = {
         .fields = CLI_ITEMS({"cluster.*, chains.*, node.*, live.*",
                                 "figures of the cluster and of the node that answered"},
             {"health", "ok, warning or critical, as --check judges"},
+            {"safety", "for each group of buckets that share partitions: group, name (of its first "
+                       "bucket), copies (the fewest in service that an acknowledged write has), "
+                       "min_members, durability"},
+            {"safety_text", "the same as one line; null if it is not known"},
             {"conditions",
                 "what is wrong, the worst first: name, severity, node (null: the cluster), text, "
                 "and if it is known since_ms (when it began, in ms since 1970)"},

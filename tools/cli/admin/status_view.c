@@ -618,6 +618,8 @@ void status_print(const struct status *status)
         status_number(json, "chains.full"), status_number(json, "chains.short"),
         status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
         status_number(json, "chains.leaving"));
+    if (status->leads && json_is_string(json_object_get(json, "safety_text")))
+        puts(status_text(json, "safety_text"));
     print_max_lag(json);
     print_conditions(json);
     putchar('\n');

@@ -6,7 +6,8 @@ if not jansson.found()
   subdir_done()
 endif
 # The texts of a node as JSON, for torcd and torc.
-status_json = static_library('torc_status_json', files('../../common/status_json.c', '../../common/verdict.c'), c_args: '-D_GNU_SOURCE',
+status_json = static_library('torc_status_json', files('../../common/status_json.c', '../../common/verdict.c',
+  '../../common/safety.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson, pic: true)
 status_json_dep = declare_dependency(link_with: status_json, dependencies: [jansson, engine_dep])
 

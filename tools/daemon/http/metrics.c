@@ -394,16 +394,38 @@ static void write_groups(FILE *out, json_t *stats)
     }
 }
 
-static void write_conditions(FILE *out, char *status, uint32_t node)
+/* What an acknowledged write survives. A node that knows no leader has no samples. */
+static void write_safety(FILE *out, const json_t *verdict)
 {
-    json_t *verdict = verdict_of_node(status, node);
+    static const struct metric metrics[] = {
+        {"copies", "torc_write_copies", "gauge",
+            "The fewest copies in service that an acknowledged write has, by group of buckets."},
+        {"min_members", "torc_write_copies_required", "gauge",
+            "The min_members in force: no write is acknowledged with fewer copies."},
+        {"durability", "torc_write_on_disk", "gauge",
+            "1 if those copies are on disk, and 0 if they are only in memory."},
+    };
+    const json_t *groups = json_object_get(verdict, "safety");
+    for (size_t m = 0; m < sizeof metrics / sizeof metrics[0]; m++) {
+        head(out, metrics[m].name, metrics[m].type, metrics[m].help);
+        for (size_t i = 0; i < json_array_size(groups); i++) {
+            const json_t *group = json_array_get(groups, i);
+            const bool says_disk = strcmp(status_text(group, metrics[m].fact), "disk") == 0;
+            fprintf(out, "%s{group=\"%lld\"} %lld\n", metrics[m].name,
+                status_number(group, "group"),
+                says_disk ? 1 : status_number(group, metrics[m].fact));
+        }
+    }
+}
+
+static void write_conditions(FILE *out, const json_t *verdict)
+{
     head(out, "torc_condition", "gauge",
         "1 while the health condition holds, as this node sees it.");
     for (const struct condition *row = conditions; row < conditions + CONDITION_COUNT; row++)
         if (row->source != SOURCE_OBSERVER)
             fprintf(out, "torc_condition{condition=\"%s\",severity=\"%s\"} %d\n", row->name,
                 severity_names[row->severity], verdict_find(verdict, row) != NULL);
-    json_decref(verdict);
 }
 
 int metrics_write(FILE *out, char *stats, char *status, const char *version)
@@ -420,7 +442,10 @@ int metrics_write(FILE *out, char *stats, char *status, const char *version)
     status_parse(cluster, copy, take_fact);
     free(copy);
     write_state(out, node, version);
-    write_conditions(out, status, (uint32_t)facts_number(node, "node.id"));
+    json_t *verdict = verdict_of_node(status, (uint32_t)facts_number(node, "node.id"));
+    write_conditions(out, verdict);
+    write_safety(out, verdict);
+    json_decref(verdict);
     write_cluster(out, node, cluster);
     write_metrics(out, node, node_metrics);
     if (facts_number(node, "store.disk_log_bytes") != 0)
