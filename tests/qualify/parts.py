@@ -27,6 +27,7 @@ from results import Bars, Step, Timeline  # noqa: E402
 class Agent(unittest.TestCase):
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.addCleanup(signal.signal, signal.SIGHUP, signal.signal(signal.SIGHUP, signal.SIG_IGN))  # as under nohup
         self.host = remote.Host(remote.server("here=127.0.0.1"), f"env TMPDIR={self.work} sh -c 'eval \"exec $1\"'")
         self.addCleanup(remote.restore, [self.host])
 

@@ -10,6 +10,7 @@ import itertools
 import os
 import pathlib
 import shlex
+import signal
 import subprocess
 import tempfile
 import threading
@@ -92,6 +93,14 @@ class Job:
                                "sleep 0.01; done")
 
 
+def stop_inheriting_ignored_signals() -> None:
+    """Under nohup, an agent on this machine would inherit SIGHUP as ignored, and a shell cannot trap such a signal.
+    A handler that does nothing protects this process just as well, and is not inherited."""
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
+
+
 class Host:
     def __init__(self, where: Server, ssh: str, sudo: bool = False) -> None:
         self.name, self.address, self.device = where.host, where.address, where.device
@@ -106,6 +115,7 @@ class Host:
         agent = pathlib.Path(__file__).with_name("agent.sh").read_text("utf-8")
         line = 'sudo -n env "SSH_CONNECTION=$SSH_CONNECTION" ' * sudo
         line += command("bash", "-c", agent, "torc-agent", SILENCE_S)
+        stop_inheriting_ignored_signals()
         # In a session of its own, so that Ctrl-C leaves the connection open for the server's last reply.
         self.process = subprocess.Popen([*shlex.split(ssh), where.host, line], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=self.errors, start_new_session=True)
