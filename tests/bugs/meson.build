@@ -30,6 +30,7 @@ bugs_groups = [
   'full_disk_ends_sessions',
   'full_disk_forgotten',
   'halted_chains_on_the_wrong_worker',
+  'hiccup_made_writes_full',
   'info_of_unknown_kind',
   'joined_where_it_had_nothing',
   'joins_on_disk_wait_in_a_circle',
