@@ -4,7 +4,9 @@
 torc_session_calls = executable('torc-session-calls', 'session_calls.c', c_args: '-D_GNU_SOURCE',
   dependencies: libtorc_dep)
 executable('torc-shared-branches', 'shared_branches.c', dependencies: libtorc_dep)
-foreach recording : [
+# A level was recorded before its release, and most of that again by the release itself.
+released_as = {'level-2': 'eeba10af', 'level-3': 'ff99dd4a', 'level-4': 'f03c6c1a', 'level-5': 'a17133a8'}
+recordings = [
   '666e5f5/disk-format-1-one-node-full-store',
   '666e5f5/disk-format-1-one-node-torn-end',
   '666e5f5/disk-format-1-three-nodes-killed',
@@ -59,9 +61,17 @@ foreach recording : [
   'level-5/pair-holders',
   'level-5/three-nodes-increment',
   'level-5/three-nodes-reshaped',
+  'a17133a8/three-nodes-every-feature',
+  'a17133a8/three-nodes-killed',
+  'a17133a8/three-nodes-transactions',
+  'a17133a8/three-nodes-reshaped',
+  'a17133a8/pair-applications',
+  'a17133a8/pair-holders',
 ]
+foreach recording : recordings
+  has_twin = released_as.get(recording.split('/')[0], 'none') / recording.split('/')[1] in recordings
   # tools/test opens the oldest format and the last release's. Other jobs open all of them.
-  is_main = recording in ['666e5f5/disk-format-1-three-nodes-killed', 'f03c6c1a/three-nodes-killed']
+  is_main = recording in ['666e5f5/disk-format-1-three-nodes-killed', 'a17133a8/three-nodes-killed']
   recorded_needs = []
   if recording.endswith('applications') or recording.endswith('headroom') or recording.endswith('standbys')
     if not lua.found()
@@ -71,8 +81,8 @@ foreach recording : [
   endif
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc, recorded_needs],
-    suite: ['cluster', 'lab'] + (is_main ? ['main'] : []), timeout: 300)
+    suite: ['cluster', 'lab'] + (is_main ? ['main'] : []) + (has_twin ? ['long'] : []), timeout: 300)
   test('recorded-backup-' + recording.split('disk-')[-1].replace('/', '-'), python,
     args: [files('back_up_recorded.py'), torc.full_path(), files(recording + '.json')], depends: torc,
-    suite: ['cluster', 'slow'], timeout: 120)
+    suite: ['cluster', has_twin ? 'long' : 'slow'], timeout: 120)
 endforeach
