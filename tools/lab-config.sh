@@ -79,9 +79,21 @@ set_option() {
     esac
 }
 
+# shipped NAME: prints that setting of a new cluster.
+shipped() {
+    sed -n "s/^#define SHIPPED_$1  *//p" "$root/tools/common/shipped.h" | tr -d '"'
+}
+
 parse_up() {
+    local is_shipped=false
+    if [[ " $* " == *" --shipped "* ]]; then # other options change these, wherever they stand
+        is_shipped=true lab_nodes=$(shipped REPLICAS) lab_protect=$(shipped PROTECT)
+        lab_durability=$(shipped DURABILITY) lab_max_lag=$(shipped MAX_LAG)
+        lab_heartbeat=$(shipped HEARTBEAT_MS)ms lab_lease=$(shipped LEASE_MS)ms
+    fi
     while [ $# -gt 0 ]; do
         case $1 in
+        --shipped) shift && continue ;;
         --hugepages) lab_hugepages=true && shift && continue ;;
         --*=*) set_option "${1%%=*}" "${1#*=}" && shift && continue ;;
         --*) ;;
@@ -95,6 +107,9 @@ parse_up() {
     : "${lab_replicas:=$((lab_holders < 3 ? lab_holders : 3))}"
     ((lab_replicas <= lab_holders)) ||
         die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_holders"
+    if $is_shipped && ((lab_replicas >= $(shipped REPLICAS))); then
+        : "${lab_min_members:=$(shipped MIN_MEMBERS)}"
+    fi
     ((${lab_min_members:-1} <= lab_replicas)) ||
         die_usage "up: --min-members $lab_min_members needs at least as many replicas, not $lab_replicas"
     ((${lab_queues:-1} <= $(most_workers))) ||

@@ -18,7 +18,7 @@ struct world_config world_shipped(void)
         .claim = TORC_CLAIM_SPREAD,
         .class = {.min_members = SHIPPED_MIN_MEMBERS,
             .durability = is_on_disk ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY},
-        .max_lag_ns = strcmp(SHIPPED_MAX_LAG, "auto") == 0 ? WORLD_MAX_LAG_AUTO : 0,
+        .max_lag_ns = SHIPPED_WIRE_MAX_LAG * UINT64_C(1000),
         .protect = strcmp(SHIPPED_PROTECT, "sign") == 0 ? SEAL_SIGN : SEAL_NONE,
         .heartbeat_ns = SHIPPED_HEARTBEAT_MS * NS_PER_MS,
         .lease_ns = SHIPPED_LEASE_MS * NS_PER_MS};

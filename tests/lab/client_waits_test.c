@@ -30,7 +30,7 @@ static int start(void **state)
 {
     char seed[32];
     (void)state;
-    torcd_cluster_make(&cluster, 1, 0, "");
+    torcd_cluster_make_shipped(&cluster);
     snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster.port[0]);
     for (unsigned node = 1; node <= TORCD_NODES; node++)
         torcd_start(&cluster, node);

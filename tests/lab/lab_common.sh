@@ -15,7 +15,12 @@ lab() {
     "$root/tools/lab" "$@"
 }
 
+# Starts a lab with the settings of a new cluster. The options name what the test changes.
 up() {
+    up_bare --shipped "$@"
+}
+
+up_bare() {
     lab up --build "$build" "$@"
 }
 

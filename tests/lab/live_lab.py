@@ -13,6 +13,8 @@ import time
 from pathlib import Path
 from unittest import mock
 
+import shipped
+
 BUILD = Path(os.environ.get("TORC_BUILD", Path(__file__).resolve().parents[2] / "build"))
 TORC, TORCD = BUILD / "tools/torc", BUILD / "tools/torcd"
 CHECK = BUILD / "tests/torc-check-history"
@@ -22,12 +24,17 @@ SLOW = "  heartbeat: 40ms\n  lease: 400ms\n"  # so that members stay members on 
 
 
 class Lab:
-    """Nodes 1 to `nodes`; `cluster` and `rest` are lines more of their configuration."""
+    """Nodes 1 to `nodes`, with the settings of a new cluster. `cluster` has the lines of that section which the test
+    changes or adds, and `rest` has further lines for the end of the file."""
 
-    protect = "sign"  # as in the package. None: `live` creates no key file
+    protect = shipped.PROTECT  # None: `live` creates no key file
+    is_shipped = True  # False: what `cluster` does not name has its bare default
 
-    def __init__(self, folder, nodes, cluster=SLOW, rest="", partitions=8, replicas=3, kv="16MiB",
+    def __init__(self, folder, nodes, cluster="", rest="", partitions=8, replicas=shipped.REPLICAS, kv="16MiB",
                  workers=1, total=None):
+        if self.is_shipped:
+            settings = shipped.settings(replicas) | ({"start_alone": "true"} if nodes == 1 else {})
+            cluster += "".join(f"  {key}: {value}\n" for key, value in settings.items() if f"  {key}:" not in cluster)
         memory = f"total: {total}" if total else f"kv: {kv}"
         self.folder, self.node, self.partitions, self.workers = folder, {}, partitions, workers
         self.text = (f"cluster:\n  name: lab-live\n  partitions: {partitions}\n  replicas: {replicas}\n"
@@ -102,6 +109,18 @@ class Lab:
 
     def ring(self):
         return json.loads(self.run("ring", "--json"))
+
+    def compare(self):
+        """All replicas must be equal. If a member lags meanwhile, torc ends with 3, and is asked again."""
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            process = self.torc("compare", "--timeout", str(PATIENCE_S))
+            said = process.communicate()[0]
+            if process.returncode == 0:
+                return said
+            if process.returncode != 3 or time.monotonic() > deadline:
+                return self.fail(f"torc compare ended with {process.returncode}:\n{said}")
+            self.wait("no chain is short", lambda status: status["chains.short"] == 0)
 
     def wait(self, what, holds, seconds=PATIENCE_S):
         """The status once `holds` of it."""

@@ -93,8 +93,10 @@ test('lab-cuts', files('lab_cuts'), env: lab_env, depends: [torcd, torc], suite:
 # The matrix and shorter labs cover the main paths of these.
 long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-backup-faults', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
 main_labs = ['lab-live', 'lab-disk', 'lab-http', 'client-cli', 'client-xa', 'cluster-node', 'cluster-torcd']
+memory_labs = ['cluster-memory-sum', 'cluster-torcd']
 foreach name, program : lab_tests
-  test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history, libtorc_http, libtorc_pages],
+  populated = name in memory_labs ? ['env', '-u', 'TORC_UNPOPULATED'] : []
+  test(name, own_net, args: [populated, program], env: lab_env, depends: [torcd, torc, torc_check_history, libtorc_http, libtorc_pages],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []) + (name in main_labs ? ['main'] : []),
     timeout: name == 'lab-backup-incomplete' ? 900 : 300) # it takes 7 minutes on crowded cores
 endforeach
@@ -170,16 +172,16 @@ if get_option('b_sanitize') == 'none'
   test('lab-size', own_net, args: files('lab_size'), env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 300)
   # These need time rather than a sanitizer, which has seen the same nodes above.
-  test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  test('lab-pause', own_net, args: files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
+    suite: ['cluster', 'plain'], timeout: 180)
   test('lab-join', files('lab_join'), env: lab_env, depends: [torcd, torc], suite: ['bench', 'long'],
     is_parallel: false, timeout: 300)
-  test('lab-stop', files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['bench', 'plain'], is_parallel: false, timeout: 300)
+  test('lab-stop', own_net, args: files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
+    suite: ['bench', 'plain'], timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
-  test('examples', files('examples'), env: lab_env,
+  test('examples', own_net, args: files('examples'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc],
-    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+    suite: ['cluster', 'plain'], timeout: 180)
   test('lab-start', own_net, args: files('lab_start'), env: lab_env, depends: [libtorc, torcd, torc], suite: 'main',
     timeout: 300)
   foreach part : ['layouts', 'calls', 'replicas']
@@ -190,6 +192,6 @@ if get_option('b_sanitize') == 'none'
     suite: ['cluster', 'plain'], timeout: 300)
   test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
     suite: ['cluster', 'plain'], timeout: 300)
-  test('client-install', files('client_install'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
+  test('client-install', own_net, args: files('client_install'), env: lab_env,
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc], suite: ['cluster', 'plain'], timeout: 60)
 endif

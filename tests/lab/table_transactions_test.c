@@ -43,7 +43,7 @@ static int start_nodes(void **state)
 {
     (void)state;
     char seed[32];
-    torcd_cluster_make(&cluster, 1, 0, "");
+    torcd_cluster_make_shipped(&cluster);
     for (unsigned node = 1; node <= TORCD_NODES; node++)
         torcd_start(&cluster, node);
     for (unsigned node = 1; node <= TORCD_NODES; node++)

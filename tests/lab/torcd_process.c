@@ -4,6 +4,8 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +14,8 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "tools/common/shipped.h"
 
 #define PATIENCE_MS 10000
 
@@ -62,8 +66,9 @@ static const char *trace_path(const struct torcd_cluster *cluster, unsigned node
     return path;
 }
 
-void torcd_cluster_make(
-    struct torcd_cluster *cluster, unsigned workers, unsigned queues, const char *extra)
+/* `settings` are further lines of the section `cluster`. */
+static void write_files(struct torcd_cluster *cluster, unsigned workers, unsigned queues,
+    const char *settings, const char *extra)
 {
     /* Tests that run at the same time start looking at different places. */
     uint16_t from = (uint16_t)(22000 + (unsigned)getpid() % 90 * 100);
@@ -77,8 +82,8 @@ void torcd_cluster_make(
         must(file != NULL, "configuration");
         fprintf(file,
             "node: %u\ncluster:\n  name: test\n  partitions: 12\n  replicas: 3\n"
-            "  members:\n",
-            node);
+            "%s  members:\n",
+            node, settings);
         for (unsigned i = 0; i < TORCD_NODES; i++)
             fprintf(file, "    - {id: %u, name: n%u, address: 127.0.0.1, port: %u, workers: %u}\n",
                 i + 1, i + 1, cluster->port[i], workers);
@@ -89,6 +94,49 @@ void torcd_cluster_make(
     }
 }
 
+void torcd_cluster_make(
+    struct torcd_cluster *cluster, unsigned workers, unsigned queues, const char *extra)
+{
+    write_files(cluster, workers, queues, "", extra);
+}
+
+static void create_key_file(const char *path)
+{
+    char torc[PATH_MAX];
+    int status;
+    const char *build = getenv("TORC_BUILD");
+    snprintf(torc, sizeof torc, "%s/tools/torc", build != NULL ? build : "build");
+    const pid_t pid = fork();
+    if (pid == 0) {
+        execl(torc, torc, "key", "new", "--protect", SHIPPED_PROTECT, path, NULL);
+        _exit(127);
+    }
+    must(pid > 0 && waitpid(pid, &status, 0) == pid && status == 0, torc);
+}
+
+void torcd_cluster_make_shipped(struct torcd_cluster *cluster)
+{
+    char settings[128], keys[128];
+    snprintf(settings, sizeof settings, "  min_members: %d\n  max_lag: %s\n  durability: %s\n",
+        SHIPPED_MIN_MEMBERS, SHIPPED_MAX_LAG, SHIPPED_DURABILITY);
+    write_files(cluster, 1, 0, settings, "");
+    for (unsigned node = 1; node <= TORCD_NODES; node++) {
+        FILE *file = fopen(torcd_config(cluster, node), "ae");
+        must(file != NULL, "configuration");
+        fprintf(file, "data_dir: %s/d%u\n", cluster->folder, node);
+        fclose(file);
+    }
+    snprintf(keys, sizeof keys, "%s/keys", cluster->folder);
+    create_key_file(keys);
+    must(setenv("TORC_KEYS", keys, 1) == 0, "setenv");
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *at)
+{
+    (void)status, (void)kind, (void)at;
+    return remove(path);
+}
+
 void torcd_cluster_end(struct torcd_cluster *cluster)
 {
     for (unsigned node = 1; node <= TORCD_NODES; node++) {
@@ -96,10 +144,8 @@ void torcd_cluster_end(struct torcd_cluster *cluster)
             kill(cluster->pid[node - 1], SIGKILL);
             torcd_wait(cluster, node);
         }
-        unlink(torcd_config(cluster, node));
-        unlink(trace_path(cluster, node));
     }
-    rmdir(cluster->folder);
+    (void)nftw(cluster->folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
 }
 
 /* In the child: both outputs to `fd`, dies with the test, becomes torcd. */

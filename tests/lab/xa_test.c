@@ -57,10 +57,7 @@ static void write_keys(const char *name, const char *lines)
 static int start_nodes(void **state)
 {
     (void)state;
-    torcd_cluster_make(&cluster, 1, 0, "");
-    snprintf(text, sizeof text, "protect: sign\nkey 1 %064d\n", 35);
-    write_keys("keys", text);
-    setenv("TORC_KEYS", path_of("keys"), 1);
+    torcd_cluster_make_shipped(&cluster);
     snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster.port[0]);
     for (unsigned node = 1; node <= TORCD_NODES; node++)
         torcd_start(&cluster, node);

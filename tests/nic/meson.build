@@ -5,10 +5,8 @@ test_xdp = executable('test-xdp', 'xdp_test.c', dependencies: [group_dep, libtor
 test('nic-xdp', test_xdp, args: 'xdp', suite: 'nic', timeout: 120)
 test('nic-xdp-large', executable('test-xdp-large', 'xdp_large_test.c', dependencies: [group_dep, libtorc_dep]),
   args: 'xdp_large', suite: 'nic', timeout: 120)
-test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic',
-  is_parallel: false, timeout: 300)
-test('lab-xdp-locked', files('lab_xdp_locked'), env: lab_env, depends: [torcd, torc], suite: 'nic',
-  is_parallel: false, timeout: 180)
+test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 300)
+test('lab-xdp-locked', files('lab_xdp_locked'), env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 180)
 test('nic-xdp-cards', files('xdp_cards'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
   is_parallel: false, timeout: 440)
 test('lab-servers', files('lab_servers'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
@@ -19,8 +17,7 @@ test('lab-ports', files('lab_ports'), env: lab_env, suite: 'nic', is_parallel: f
 box_args = ['-D_GNU_SOURCE', '-DIS_SANITIZED=@0@'.format(get_option('b_sanitize') != 'none')]
 box = executable('box', 'box.c', c_args: box_args, link_with: libtorc, dependencies: [libtorc_node_dep, threads])
 foreach link : ['socket', 'ipv6', 'xdp'] + (get_option('dpdk') ? ['memif'] : [])
-  test('lab-boxes-' + link, files('lab_boxes'), args: [link, box], depends: libtorc_dpdk, suite: 'nic',
-    is_parallel: false, timeout: 180)
+  test('lab-boxes-' + link, files('lab_boxes'), args: [link, box], depends: libtorc_dpdk, suite: 'nic', timeout: 180)
 endforeach
 if get_option('dpdk')
   # Only the parts of DPDK that the box needs, since all of it takes long to link.
@@ -34,7 +31,7 @@ if get_option('dpdk')
     static_dpdk += cc.find_library(name, required: false).found() ? ',-l' + name : ''
   endforeach
   foreach name, driver : {'static': torc_dpdk_provided, 'static-without-driver': []}
-    test('lab-boxes-' + name, files('lab_boxes'), suite: 'nic', is_parallel: false, timeout: 180, depends: libtorc_dpdk,
+    test('lab-boxes-' + name, files('lab_boxes'), suite: 'nic', timeout: 180, depends: libtorc_dpdk,
       args: [name, executable('box-' + name, 'box.c', c_args: box_args, link_with: libtorc, link_args: static_dpdk,
         dependencies: [libtorc_node_dep, driver, threads])])
   endforeach
@@ -77,19 +74,17 @@ if get_option('dpdk')
   endif
   # It boots a machine of its own: see there.
   test('nic-cards', files('cards'), env: {'TORC_BUILD': meson.project_build_root()}, depends: [torcd, torc],
-    suite: 'nic', is_parallel: false, timeout: 440)
+    suite: 'nic', timeout: 440)
   test('nic-cards-igb', files('cards'), args: 'igb', env: {'TORC_BUILD': meson.project_build_root()},
-    depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 440)
+    depends: [torcd, torc], suite: 'nic', timeout: 440)
   foreach name : ['host', 'placement']
     test('nic-cards-' + name, files('cards'), args: name, env: {'TORC_BUILD': meson.project_build_root()},
       depends: [torcd, torc, example_lookup], suite: ['nic', 'long'], is_parallel: false, timeout: 1840)
   endforeach
   test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
     is_parallel: false, timeout: 180)
-  test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
-    is_parallel: false, timeout: 300)
+  test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 300)
   test('lab-generators', files('lab_generators'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
-  test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic',
-    is_parallel: false, timeout: 180)
+  test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 180)
 endif

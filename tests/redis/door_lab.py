@@ -18,8 +18,7 @@ from resp import Client, Refused  # noqa: E402 pylint: disable=C0413
 
 # The settings of the packages: of the proxy, and as in debian/torc.yaml.
 SETTINGS = Path(__file__).resolve().parents[2] / "debian/redis.yaml"
-PACKAGE = {"partitions": 64, "kv": "256MiB", "rest": "  partitions: 64\n",
-           "cluster": "  durability: disk\n  heartbeat: 50ms\n  lease: 500ms\n"}
+PACKAGE = {"partitions": 64, "kv": "256MiB", "rest": "  partitions: 64\n"}
 
 
 class Door:

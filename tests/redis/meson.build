@@ -29,11 +29,11 @@ endforeach
 
 # torc-redis before three torcd. The first measures memory, the second wants programs of others.
 if get_option('b_sanitize') == 'none'
-  test('lab-redis', files('lab_redis'), env: lab_env, depends: [torcd, torc, torc_redis],
-    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  test('lab-redis', own_net, args: files('lab_redis'), env: lab_env, depends: [torcd, torc, torc_redis],
+    suite: ['cluster', 'plain'], timeout: 180)
 endif
 test('lab-redis-clients', files('lab_redis_clients'), env: lab_env, depends: [torcd, torc, torc_redis],
-  suite: ['cluster', 'lab'], is_parallel: false, timeout: 240)
+  suite: ['cluster', 'lab'], timeout: 240)
 test('lab-like-redis', own_net, args: [files('lab_like_redis'), '--seeds', '2'], env: lab_env,
   depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab', 'main'], timeout: 240)
 test('lab-redis-queue', files('lab_applications'), args: ['--debian', '--rounds', '1', '--jobs', '100', 'celery'],

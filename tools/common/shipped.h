@@ -4,7 +4,7 @@
  * simulator, the labs and the benchmarks begin with them, and name only what they change. The test
  * `shipped` fails if they differ from what torcd makes of debian/torc.yaml.
  *
- * tools/lab and tests/lab/shipped.py read this file too, so each value stays a plain literal.
+ * tools/lab and tests/lab/shipped.py read this file too, so each setting stays a plain literal.
  */
 #ifndef COMMON_SHIPPED_H
 #define COMMON_SHIPPED_H
@@ -16,5 +16,8 @@
 #define SHIPPED_PROTECT      "sign"
 #define SHIPPED_HEARTBEAT_MS 40
 #define SHIPPED_LEASE_MS     400
+
+/* SHIPPED_MAX_LAG for programs that configure the engine without a file. */
+#define SHIPPED_WIRE_MAX_LAG WIRE_MAX_LAG_AUTO
 
 #endif

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The settings of a new cluster, as tools/common/shipped.h defines them."""
+import json
+import re
+from pathlib import Path
+
+HEADER = Path(__file__).resolve().parents[2] / "tools/common/shipped.h"
+DEFINED = {name: json.loads(value)
+           for name, value in re.findall(r'(?m)^#define SHIPPED_(\w+) +(\d+|".*")$', HEADER.read_text("utf-8"))}
+REPLICAS: int = DEFINED["REPLICAS"]
+PROTECT: str = DEFINED["PROTECT"]
+LEASE_MS: int = DEFINED["LEASE_MS"]
+
+
+def settings(replicas: int = REPLICAS) -> dict[str, object]:
+    """Keys of the section `cluster`. As in the package's file, the timers keep their defaults. With fewer replicas
+    min_members does too, as in the manual's pair."""
+    keys = {"durability": DEFINED["DURABILITY"], "max_lag": DEFINED["MAX_LAG"]}
+    return keys | ({"min_members": DEFINED["MIN_MEMBERS"]} if replicas >= REPLICAS else {})
