@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # This build beside each earlier release. A test first builds what it needs of that release, in up to a minute.
-foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
+foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
+  # Every change is tried beside the last two releases, and against the ABI of all.
+  if_old = release.version_compare('<0.4.0') ? ['long'] : []
   foreach durability : ['memory', 'disk']
     test('upgrade-@0@-@1@'.format(durability, release), own_net, args: [files('lab_upgrade'), release, durability],
-      env: lab_env, depends: [torcd, torc, torc_check_history], suite: ['cluster', 'lab', 'upgrade'], timeout: 600)
+      env: lab_env, depends: [torcd, torc, torc_check_history], suite: ['cluster', 'lab', 'upgrade'] + if_old, timeout: 600)
   endforeach
   # Programs without a sanitizer cannot load libraries that have one.
   if get_option('b_sanitize') == 'none'
@@ -13,13 +15,13 @@ foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
   endif
   if get_option('b_sanitize') == 'none' and lua.found()
     test('upgrade-old-programs-' + release, own_net, args: [files('lab_old_programs'), release], env: lab_env,
-      depends: [torcd, torc, torc_redis, libtorc, libtorc_table], suite: ['cluster', 'plain', 'upgrade'], timeout: 600)
+      depends: [torcd, torc, torc_redis, libtorc, libtorc_table], suite: ['cluster', 'plain', 'upgrade'] + if_old, timeout: 600)
   endif
   # Earlier releases have no memory.total.
   if release.version_compare('>=0.3.0') and lua.found()
     foreach use : ['store', 'cache']
       test('upgrade-full-@0@-@1@'.format(use, release), own_net, args: [files('lab_full_node'), release, use], env: lab_env,
-        depends: [torcd, torc, torc_redis], suite: ['cluster', 'plain', 'upgrade'], timeout: 600)
+        depends: [torcd, torc, torc_redis], suite: ['cluster', 'plain', 'upgrade'] + if_old, timeout: 600)
     endforeach
   endif
 endforeach

@@ -13,7 +13,7 @@ from live_lab import BUILD, PATIENCE_S, Lab, live  # noqa: E402
 __all__ = ["BUILD", "OLD", "OLD_LEVEL", "OLD_SOURCES", "PATIENCE_S", "RELEASE", "Mixed", "build_old", "live"]
 
 RELEASE = sys.argv[1]
-OLD_LEVEL = {"0.1.0": 0, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4}[RELEASE]
+OLD_LEVEL = {"0.1.0": 0, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5}[RELEASE]
 
 
 def build_old(*targets: str) -> Path:
@@ -33,6 +33,7 @@ class Mixed(Lab):
     """Signs its packets. All nodes begin with the build `first`."""
 
     protect = None  # the old release creates the key file
+    is_shipped = OLD_LEVEL >= 5  # earlier releases lack max_lag
 
     def __init__(self, folder: str, nodes: int, first: Path, **settings: Any) -> None:
         self.release = dict.fromkeys(range(1, nodes + 1), first)
