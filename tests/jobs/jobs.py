@@ -19,6 +19,7 @@ class Tests:
     without: str = ""
     per_core: float = 1  # tests at a time; labs mostly wait
     arguments: str = ""
+    variables: str = ""  # of the environment, as NAME=VALUE
 
     def __str__(self) -> str:
         return f"{self.suites} in {self.build.folder}"
@@ -79,7 +80,8 @@ JOBS = {
         Tests(SANITIZED, "unit cluster flux bugs", NOT_SIMULATED + " house"),
         Tests(SANITIZED, "fuzz")]),
     "labs": Job("real processes, with sanitizers; upgrades from earlier releases", "test", [
-        Tests(SANITIZED, "lab", "long", per_core=1.5)]),
+        # The nodes touch only the memory that they use. In the jobs main and shipped, they take all of it.
+        Tests(SANITIZED, "lab", "long", per_core=1.5, variables="TORC_UNPOPULATED=1")]),
     "release": Job("the build that is shipped: instruction counts, threads, cards, the ABI, old programs", "test", [
         Targets(RELEASE),
         Tests(RELEASE, "guard upgrade", "lab long"),

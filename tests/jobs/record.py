@@ -58,8 +58,15 @@ class Record:
             return {name: (outcome, why) for name, (outcome, why) in recorded.items()}
         return {"": MISSING}
 
-    def write(self, title: str, results: Results) -> None:
+    def seconds(self, title: str) -> float | None:
+        """How long the last run of that step took, with its build."""
+        with contextlib.suppress(FileNotFoundError, ValueError):
+            return float(self.path(title).with_suffix(".seconds").read_text(encoding="ascii"))
+        return None
+
+    def write(self, title: str, results: Results, seconds: float) -> None:
         self.has_changed = self.has_changed or tree_hash(self.root) != self.tree
         if self.tree is not None and not self.has_changed:
             self.path(title).parent.mkdir(parents=True, exist_ok=True)
             self.path(title).write_text(json.dumps(results, indent=1), encoding="utf-8")
+            self.path(title).with_suffix(".seconds").write_text(f"{seconds:.1f}", encoding="ascii")

@@ -50,12 +50,14 @@ def run_tests(step: Tests, results: Results) -> None:
     if not tests:
         return
     builds.make(step.build, sorted({"build.ninja", *(name for test in tests for name in test.needs)}))
-    log = builds.ROOT / step.build.folder / f"meson-logs/log-{step.suites.split()[0]}.json"
+    log_name = f"log-{step.suites.split()[0]}"
+    log = builds.ROOT / step.build.folder / f"meson-logs/{log_name}-env.json"  # Meson adds the wrapper's name
     log.unlink(missing_ok=True)
     meson = subprocess.Popen([
-        "meson", "test", "-C", step.build.folder, "--no-rebuild", "--logbase", log.stem, "-t", PATIENCE,
+        "meson", "test", "-C", step.build.folder, "--no-rebuild", "--logbase", log_name, "-t", PATIENCE,
         f"--num-processes={int(len(os.sched_getaffinity(0)) * step.per_core)}", f"--test-args={step.arguments}",
-        *(test.name for test in tests)])
+        # Tests send signals that nohup, or a shell's "&", would leave ignored.
+        f"--wrapper=env --default-signal {step.variables}", *(test.name for test in tests)])
     try:
         meson.wait()
     finally:
@@ -93,9 +95,9 @@ class Report:
         self.begun = time.monotonic()
         self.record = Record(builds.ROOT)
         self.resumes = resumes
-        self.seconds: dict[str, float] = {}
         titles = [f"{name}: {step}" for name, job in jobs.items() for step in job.steps]
         self.results = {title: self.record.read(title) if resumes else {"": MISSING} for title in titles}
+        self.seconds = {title: self.record.seconds(title) if resumes else None for title in titles}
 
     def count(self, *titles: str) -> collections.Counter[str]:
         return collections.Counter(outcome for title in titles for outcome, _ in self.results[title].values())
@@ -113,8 +115,8 @@ class Report:
             try:
                 run_step(job, step, self.results[title])
             finally:
-                self.seconds[title] = time.monotonic() - begun
-                self.record.write(title, self.results[title])
+                self.seconds[title] = seconds = time.monotonic() - begun
+                self.record.write(title, self.results[title], seconds)
 
     def finish(self) -> int:
         print()
@@ -125,7 +127,7 @@ class Report:
                         print(f"{shown}: {name} ({title}): {why}" if name else f"{shown}: {title}: {why}")
         print(f"\n{self.record}")
         for title, results in self.results.items():
-            seconds = f"{self.seconds[title]:5.0f} s" if title in self.seconds else ""
+            seconds = f"{self.seconds[title]:5.0f} s" if self.seconds[title] is not None else ""
             counts = ", ".join(f"{count} {outcome}" for outcome, count in self.count(title).items())
             print(f"{title:52} {seconds:7}   {'missing' if results == {'': MISSING} else counts}")
         print(f"{'all of it':52} {time.monotonic() - self.begun:5.0f} s")

@@ -37,8 +37,8 @@ def create(root: Path) -> None:
 def expect(root: Path, option: str, code: int, ran: str, says: str, interrupt: bool = False) -> None:
     notes = root / "build-notes/ran"
     notes.write_text("")
-    with subprocess.Popen([sys.executable, "-B", "tests/jobs/run.py", option], cwd=root, stdout=subprocess.PIPE,
-                          text=True) as run:
+    with subprocess.Popen(["nohup", sys.executable, "-B", "tests/jobs/run.py", option], cwd=root,
+                          stdout=subprocess.PIPE, text=True) as run:
         while interrupt and run.poll() is None and notes.read_text().split() != ran.split():
             time.sleep(0.02)
         if interrupt:
@@ -53,7 +53,7 @@ def check(root: Path) -> None:
     second.write_text("exec sleep 100")
     expect(root, "--all", 130, "first second", "1 passed, 2 missing", interrupt=True)
     expect(root, "--report", 1, "", "results are missing in these jobs: main, lint\n")
-    second.write_text("exit 1")
+    second.write_text("kill -HUP $$")  # this ends the test, although the run is under nohup
     expect(root, "--all", 1, "second third lint", "failed: second")
     second.unlink()
     expect(root, "--all", 0, "second", "4 passed, 0 failed")
@@ -61,6 +61,7 @@ def check(root: Path) -> None:
     # A commit of the same files has the same tree.
     tree = subprocess.check_output("git init -q && git add -A && git write-tree", shell=True, cwd=root, text=True)
     expect(root, "--report", 0, "", f"tree {tree}")
+    expect(root, "--report", 0, "", " s   3 passed")
     expect(shutil.copytree(root, root.with_name("clone")), "--all", 0, "", "4 passed, 0 failed")
 
     # A job that is asked for by name runs again, and its failure replaces the earlier success.
