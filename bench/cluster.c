@@ -9,6 +9,7 @@
 #include "drivers/net/dpdk/dpdk.h"
 #include "engine/ring/image.h"
 #include "engine/store/kv/kv.h"
+#include "tools/common/shipped.h"
 
 #define CLUSTER_ID           0x70726f62u
 #define CLUSTER_IP           0x0a000001u /* of node 1; the others, and the client, follow */
@@ -111,6 +112,7 @@ static struct ring_spec cluster_spec(
         .hash = TORC_HASH_XXH3,
         .claim = TORC_CLAIM_SPREAD,
         .class = {.durability = config->host != NULL && config->host->durable,
+            .min_members = config->nodes >= SHIPPED_REPLICAS ? SHIPPED_MIN_MEMBERS : 1,
             .session_window = cluster_window(config, 4, CLIENT_SESSION_MAX),
             .sessions = CLUSTER_SESSIONS,
             .window = cluster_window(config, 8, CLUSTER_WINDOW_MAX),
@@ -179,6 +181,7 @@ static bool cluster_nodes(struct cluster *cluster)
         .store_blocks = slots * spec.class.kv_blocks,
         .places_max = spec.partitions + cluster->config.service_bucket,
         .membership = {.sessions = 2 * CLUSTER_SESSIONS,
+            .max_lag = SHIPPED_WIRE_MAX_LAG,
             .heartbeat_ns = CLUSTER_HEARTBEAT_NS,
             .lease_ns = CLUSTER_LEASE_NS}};
     config.plan = ring_build(&spec, bench_memory(ring_bytes(&spec)), &why);

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "tools/common/shipped.h"
+
 #define MS     UINT64_C(1000000)
 #define DAY_MS UINT64_C(1700000000000)
 
@@ -35,12 +37,13 @@ void lockstep_create(struct lockstep *cluster)
     const struct ring_spec spec = {.cluster = 7,
         .epoch = 1,
         .partitions = cluster->partitions,
-        .replicas = 3,
+        .replicas = SHIPPED_REPLICAS,
         .members = (uint16_t)cluster->nodes,
         .hash = TORC_HASH_XXH3,
         .member = member,
         .claim = TORC_CLAIM_SPREAD,
-        .class = {.session_window = 64,
+        .class = {.min_members = SHIPPED_MIN_MEMBERS,
+            .session_window = 64,
             .sessions = (uint16_t)(cluster->clients + 4),
             .window = 256,
             .kv_blocks = 2 * cluster->keys / cluster->partitions + 64,
@@ -48,7 +51,9 @@ void lockstep_create(struct lockstep *cluster)
     struct node_config config = {.ring = spec,
         .config_hash = 1,
         .members_max = spec.members,
-        .membership = {.heartbeat_ns = 100 * MS, .lease_ns = 1000 * MS}};
+        .membership = {.max_lag = SHIPPED_WIRE_MAX_LAG,
+            .heartbeat_ns = SHIPPED_HEARTBEAT_MS * MS,
+            .lease_ns = SHIPPED_LEASE_MS * MS}};
     config.plan = ring_build(&spec, lockstep_memory(ring_bytes(&spec)), &why);
     lockstep_must(config.plan != NULL, why);
     node_config_defaults(&config);

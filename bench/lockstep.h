@@ -33,7 +33,8 @@ static inline void lockstep_must(bool holds, const char *why)
 /* Returns zeroed memory that is aligned to a page, and that costs nothing until it is used. */
 void *lockstep_memory(size_t bytes);
 
-/* Creates the nodes, with three replicas and memory for `keys` values. */
+/* Creates the nodes, with memory for `keys` values. They have the shipped settings, but neither
+ * signatures nor a disk. */
 void lockstep_create(struct lockstep *cluster);
 
 /* Lets each control make a step, once per millisecond. */

@@ -119,24 +119,24 @@ static void cluster_form(void)
     const uint64_t rate = setting[RATE].value, sync_ns = setting[SYNC].value * 1000;
     const uint64_t blocks =
         setting[KEYS].value / PARTITIONS * ((setting[VALUE].value + 32) / 120 + 1);
-    config = (struct world_config){.seed = setting[SEED].value,
-        .nodes = NODES,
-        .partitions = PARTITIONS,
-        .places = 2 * PARTITIONS,
-        .spare = PARTITIONS / 4,
-        .delay_ns = setting[ROUND_TRIP].value * 500,
-        .loss = (unsigned)setting[LOSS].value,
-        .port_mbit = (uint32_t)setting[MBIT].value,
-        .port_buffer_bytes = 1 << 20,
-        .receive_packets = 1024,
-        .log_bytes = 16 << 20,
-        .heartbeat_ns = 40 * MS,
-        .lease_ns = 400 * MS,
-        .large_logs = true,
-        .class = {.durability = sync_ns != 0 ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY,
-            .window = 256,
-            .session_window = 64,
-            .kv_blocks = (uint32_t)(blocks * 5 / 2 + 4096)}};
+    config = world_shipped();
+    config.protect = 0; /* no signature is part of a step, and only steps are timed */
+    config.seed = setting[SEED].value;
+    config.nodes = NODES;
+    config.partitions = PARTITIONS;
+    config.places = 2 * PARTITIONS;
+    config.spare = PARTITIONS / 4;
+    config.delay_ns = setting[ROUND_TRIP].value * 500;
+    config.loss = (unsigned)setting[LOSS].value;
+    config.port_mbit = (uint32_t)setting[MBIT].value;
+    config.port_buffer_bytes = 1 << 20;
+    config.receive_packets = 1024;
+    config.log_bytes = 16 << 20;
+    config.large_logs = true;
+    config.class.durability = sync_ns != 0 ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY;
+    config.class.window = 256;
+    config.class.session_window = 64;
+    config.class.kv_blocks = (uint32_t)(blocks * 5 / 2 + 4096);
     world = divide_world(config);
     world_watch(world, stepped, NULL);
     world_watch_control(world, stand_still, NULL);

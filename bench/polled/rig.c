@@ -19,6 +19,7 @@
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/base/histogram.h"
+#include "tools/common/shipped.h"
 
 #define SLEEP_MAX_NS    10000000u /* so that a process notices the end of the run */
 #define UNTIMED_TURNS   1024u     /* idle ones, in which reading the clock would delay a packet */
@@ -242,12 +243,13 @@ static void start_node(struct rig *rig, unsigned id)
         "node: %u\n"
         "idle: %s\n"
         "memory: {kv: %uMiB}\n"
-        "cluster: {name: rig, partitions: %u, min_members: 2, max_lag: auto,\n"
+        "cluster: {name: rig, partitions: %u, min_members: %d, max_lag: %s,\n"
         "  heartbeat: 40ms, lease: 10s, data_away: 60s, form_wait: 60s,\n"
         "  members: [{id: 1, name: n1, address: '%s'}, {id: 2, name: n2, address: '%s'},\n"
         "    {id: 3, name: n3, address: '%s'}]}\n",
         id, rig->plan.network == RIG_SOCKETS_SLEEPING ? "adaptive" : "poll", rig->plan.store_mib,
-        rig->plan.partitions, torc_address_text(rig->address[1], address[0]),
+        rig->plan.partitions, SHIPPED_MIN_MEMBERS, SHIPPED_MAX_LAG,
+        torc_address_text(rig->address[1], address[0]),
         torc_address_text(rig->address[2], address[1]),
         torc_address_text(rig->address[3], address[2]));
     struct torc_net *net = rig->net[id];

@@ -13,6 +13,7 @@
 #include "engine/node/internal.h"
 #include "engine/node/protect.h"
 #include "engine/seal/hkdf.h"
+#include "tools/common/shipped.h"
 
 #define NO_NODE       UINT32_MAX
 #define PAGE_BYTES    4096u
@@ -171,8 +172,8 @@ static void read_configuration(uint32_t node, struct host_config *config)
     const uint32_t worker_mib = WORKER_MIB + (uint32_t)((uint64_t)options.keys * KEY_BYTES >> 20);
     (void)fprintf(file,
         "node: %u\nmemory: {total: %uMiB}\ncluster:\n  name: replay\n  partitions: auto\n"
-        "  min_members: 2\n  max_lag: auto\n  members:\n",
-        node + 1, NODE_MIB + options.workers * worker_mib);
+        "  min_members: %d\n  max_lag: %s\n  members:\n",
+        node + 1, NODE_MIB + options.workers * worker_mib, SHIPPED_MIN_MEMBERS, SHIPPED_MAX_LAG);
     for (uint32_t id = 1; id <= options.nodes; id++)
         (void)fprintf(file, "  - {id: %u, name: n%u, address: '10.0.0.%u:%u', workers: %u}\n", id,
             id, id, FIRST_PORT, options.workers);

@@ -45,7 +45,7 @@ class Torc(Patient):
     def start(self) -> None:
         keys = self.folder / "keys"
         output(self.bench.build / "tools/torc", "key", "new", "--protect", "sign", keys)
-        cluster = {"name": "page", "partitions": self.PARTITIONS, "durability": "disk", **SHIPPED,
+        cluster = {"name": "page", "partitions": self.PARTITIONS, **SHIPPED,
                    "members": [{"id": i + 1, "name": f"n{i + 1}", "address": address(i)} for i in NODES]}
         for node in NODES:
             file = self.folder / f"n{node}.yaml"

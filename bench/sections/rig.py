@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import os
+import runpy
 import shutil
 import signal
 import socket
@@ -19,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "torc")
 PATIENCE_S = 90
 RUNS = 5    # behind a ratio with a spread
-SHIPPED = {"min_members": 2, "max_lag": "auto"}     # the settings of a new cluster of three
+SHIPPED = runpy.run_path(str(ROOT / "tests/lab/shipped.py"))["settings"]()     # of a new cluster of three
 T = TypeVar("T")
 Figures = dict[str, float]
 

@@ -40,10 +40,29 @@ test('bench-virtual', executable('bench-virtual', '../../bench/virtual.c', c_arg
   link_args: '-Wl,--wrap=node_worker_step', dependencies: [program_dep, cluster_world_dep]),
   args: ['--keys=2000', '--rate=0', 'join', 'backup', 'log'], suite: 'cluster', timeout: 120)
 
-test('bench-pauses', executable('bench-pauses', '../../bench/pauses.c', c_args: '-D_GNU_SOURCE', dependencies: cluster_world_dep),
-  args: ['--trials=1', '--leases=2', '*crash'], suite: 'cluster', timeout: 120)
+pauses_sources = []
+foreach name : ['main', 'rows', 'states', 'table', 'trial']
+  pauses_sources += files('../../bench/pauses' / name + '.c')
+endforeach
+bench_pauses = executable('bench-pauses', pauses_sources, c_args: '-D_GNU_SOURCE', dependencies: cluster_world_dep)
+test('bench-pauses', bench_pauses, args: ['--trials=1', '--leases=2', '*crash'], suite: 'cluster', timeout: 120)
+foreach shape : ['pair', 'three', 'five']
+  foreach trip : ['0.2', '2', '20']
+    test('pauses-@0@-@1@ms'.format(shape, trip), bench_pauses, timeout: 300,
+      args: ['--shapes', shape, '--trips', trip, '--misses', files('../../bench/pauses/misses.txt')],
+      suite: trip == '0.2' and shape != 'five' ? 'slow' : ['bench', 'long'])
+  endforeach
+endforeach
+
+test('shipped', executable('test-shipped', 'shipped_test.c', dependencies: [cluster_world_dep, host_config_dep]),
+  args: files('../../debian/torc.yaml', '../../debian/torc-server.postinst'), suite: 'cluster')
 
 if cc.has_header('valgrind/callgrind.h')
+  bench_shipped = executable('bench-shipped', '../../bench/shipped.c', dependencies: cluster_world_dep)
+  if get_variable('has_counts', false) and engine_lto and get_option('optimization') == '3'
+    test('bench-guards-shipped', files('../../bench/guards'), args: ['--only', 'shipped', meson.project_build_root()],
+      depends: bench_shipped, suite: ['bench', 'guard', 'counted'], timeout: 300)
+  endif
   cluster_steps = executable('steps', 'steps.c', c_args: '-D_GNU_SOURCE', dependencies: [program_dep, cluster_world_dep])
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     test('bench-steps', files('../../bench/steps'), args: ['--check', meson.project_build_root()], depends: cluster_steps,

@@ -227,12 +227,13 @@ int main(int argc, char **argv)
     keys = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : 0;
     profiled = argc > 2 ? strtoul(argv[2], NULL, 10) : 0;
     must(keys >= 4 * LOAD_KEYS && keys <= 200000, "give a number of keys from 4000 to 200000");
-    const struct world_config config = {.seed = 1,
-        .nodes = NODES,
-        .spare = 2,
-        .heartbeat_ns = 50 * MS,
-        .large_logs = true,
-        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = keys + keys / 4}};
+    struct world_config config = world_shipped();
+    config.protect = 0; /* no signature is part of a step */
+    config.seed = 1;
+    config.nodes = NODES;
+    config.spare = 2;
+    config.large_logs = true;
+    config.class.kv_blocks = keys + keys / 4;
     world = divide_world(config);
     client =
         program_open(&(struct program_config){.world = world, .cluster = &config, .number = 1});

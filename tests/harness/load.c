@@ -397,12 +397,23 @@ static bool is_answered(struct world *world, void *context)
     return ((const struct load *)context)->is_answered;
 }
 
-enum torc_status load_admin(struct load *load, const struct wire_admin *command)
+void load_admin_begin(struct load *load, const struct wire_admin *command)
 {
     load->command = command;
     load->is_answered = false;
     load->answer = TORC_STATUS_TIMED_OUT;
     wake(&load->client[0]);
+}
+
+bool load_admin_has_ended(const struct load *load, enum torc_status *status)
+{
+    *status = load->answer;
+    return load->is_answered;
+}
+
+enum torc_status load_admin(struct load *load, const struct wire_admin *command)
+{
+    load_admin_begin(load, command);
     (void)world_run_until(load->world, is_answered, load, 2 * ADMIN_NS);
     load->command = NULL;
     return load->answer;

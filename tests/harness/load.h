@@ -56,6 +56,9 @@ unsigned load_all(struct load *load, enum load_kind kind, const bool *wanted, bo
 
 /* Sends an operator's command with the first client, and returns the answer's status. */
 enum torc_status load_admin(struct load *load, const struct wire_admin *command);
+/* The same for a caller that runs the world itself. It keeps the command until that has ended. */
+void load_admin_begin(struct load *load, const struct wire_admin *command);
+bool load_admin_has_ended(const struct load *load, enum torc_status *status);
 
 struct load_record {
     uint64_t start_ns, end_ns; /* end 0: still in flight */

@@ -55,6 +55,7 @@ struct sick sick_begin(struct world_config config, unsigned rate)
     sick.load = load_create(sick.world, &(struct load_config){.keys = 1000,
                                             .value_bytes = 64,
                                             .deadline_ns = DEADLINE_NS,
+                                            .is_signed = config.protect != 0,
                                             .every_ns = 1000 * MS / rate,
                                             .reads = 50});
     (void)load_all(sick.load, LOAD_PUT, NULL, NULL);
