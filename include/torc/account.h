@@ -101,8 +101,9 @@ enum torc_account_verb {
  * until the change is in force on all nodes that are up; result->text names a node that did not
  * confirm it in time. Writes the secret to `secret`, which may be NULL.
  *
- * ADD is refused if the name is taken, unless a restore has brought that account with the same
- * rights and limits. It then changes nothing, and returns the account's secret.
+ * ADD is refused if the name is taken, unless a restore has brought that account. If it has the
+ * same rights and limits, ADD changes nothing, and returns its secret. Otherwise ADD replaces it by
+ * an account with a new secret, and says so in result->text.
  *
  * Returns as torc_client_change does; -TORC_EPERM: the client does not have the cluster's key file.
  */

@@ -231,34 +231,61 @@ static void await_members(struct torc_client *client, struct account_question *q
     }
 }
 
+static int ask_and_await(struct torc_client *client, struct account_question *question,
+    uint64_t timeout_ns, struct torc_changed *result)
+{
+    const int code = client_change_ask(client, &question->admin, timeout_ns, result);
+    if (code == 0)
+        await_members(client, question, client_deadline(timeout_ns), result);
+    return code;
+}
+
 int client_account_restore(struct torc_client *client, const struct account *row,
     uint64_t timeout_ns, struct torc_changed *result)
 {
     struct account_question question = {
         .admin = {.verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_RESTORE}, .account = *row};
-    const int code = client_change_ask(client, &question.admin, timeout_ns, result);
-    if (code == 0)
-        await_members(client, &question, client_deadline(timeout_ns), result);
-    return code;
+    return ask_and_await(client, &question, timeout_ns, result);
+}
+
+static bool has_same_options(struct account wanted, const struct account *found)
+{
+    wanted.salt = found->salt;
+    wanted.id = found->id;
+    wanted.renewals = found->renewals;
+    return memcmp(&wanted, found, sizeof wanted) == 0;
 }
 
 /*
- * Call when the cluster has refused to add `row`, since its name is taken. Before backups had
- * accounts, scripts added them again after a restore, and those must keep working. So if a restore
- * has brought an account with the same rights and limits, this sets `row` to it, and returns 0.
+ * Call when the cluster has refused to add an account, since its name is taken. Before backups had
+ * accounts, scripts added them again after a restore, and those must keep working. So an account
+ * that a restore has brought is accepted if it has the same rights and limits. Otherwise it is
+ * replaced, since what the operator says now beats what a backup says. No command changes an
+ * account's rights, so it is removed first. If the call fails after that, it can be repeated.
  */
-static int accept_restored(struct torc_client *client, struct account *row, uint64_t timeout_ns,
-    struct torc_changed *result)
+static int add_over_restored(struct torc_client *client, struct account_question *add,
+    uint64_t timeout_ns, struct torc_changed *result)
 {
-    const struct account *found = account_named(&client->accounts.table, row->name);
+    const struct account *found = account_named(&client->accounts.table, add->account.name);
     if (found == NULL || client_ring_table(client)->level < LEVEL_0_5)
         return -TORC_EREFUSED;
-    row->salt = found->salt;
-    row->id = found->id;
-    row->renewals = found->renewals;
-    if (memcmp(row, found, sizeof *row) != 0)
-        return -TORC_EREFUSED;
-    return client_account_restore(client, row, timeout_ns, result);
+    struct account_question removal = {
+        .admin = {.verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_REMOVE}, .account = *found};
+    /* This changes nothing, and succeeds only if the account came from a backup. */
+    int code = client_account_restore(client, &removal.account, timeout_ns, result);
+    if (code == 0 && has_same_options(add->account, &removal.account)) {
+        add->account = removal.account;
+        return 0;
+    }
+    if (code == 0)
+        code = client_change_ask(client, &removal.admin, timeout_ns, result);
+    if (code == 0)
+        code = ask_and_await(client, add, timeout_ns, result);
+    if (code == 0 && result->text[0] == 0)
+        snprintf(result->text, sizeof result->text,
+            "this replaces the restored account %s, whose secret no longer works",
+            add->account.name);
+    return code;
 }
 
 int torc_client_account_change(struct torc_client *client, enum torc_account_verb verb,
@@ -285,11 +312,9 @@ int torc_client_account_change(struct torc_client *client, enum torc_account_ver
     int code = find_row(client, verb, wanted, until_ns, &question.account, result);
     if (code == 0 && verb != TORC_ACCOUNT_SECRET) {
         question.account.salt = salt | 1;
-        code = client_change_ask(client, &question.admin, timeout_ns, result);
-        if (code == 0)
-            await_members(client, &question, client_deadline(timeout_ns), result);
-        else if (verb == TORC_ACCOUNT_ADD && result->status == TORC_STATUS_MISMATCH)
-            code = accept_restored(client, &question.account, timeout_ns, result);
+        code = ask_and_await(client, &question, timeout_ns, result);
+        if (code != 0 && verb == TORC_ACCOUNT_ADD && result->status == TORC_STATUS_MISMATCH)
+            code = add_over_restored(client, &question, timeout_ns, result);
     }
     if (code == 0 && question.account.id == 0)
         code = -TORC_ETIMEDOUT; /* added, but no member has said which id it got */
