@@ -23,7 +23,7 @@ struct sample {
         size_t cells, filled, width;
         bool has_values, has_only_names;
         bool is_marked; /* it begins as a comment does */
-        bool is_prose;  /* and has a space in its first cell, unlike "#id" */
+        bool has_space; /* in that first cell, unlike "#id" */
     } row[SAMPLE_ROWS];
     size_t cells, votes; /* the most frequent number of cells above 1; the rows that have it */
 };
@@ -42,7 +42,7 @@ static struct sampled_row row_describe(const struct csv_rows *rows)
         .filled = rows->filled,
         .width = rows->width,
         .is_marked = first.bytes > 1 && has_comment_mark(first)}; /* a lone # heads row numbers */
-    row.is_prose = row.is_marked && memchr(first.data, ' ', first.bytes) != NULL;
+    row.has_space = row.is_marked && memchr(first.data, ' ', first.bytes) != NULL;
     bool lacks_name = false;
     for (size_t i = 0; i < rows->cells; i++) {
         const struct torc_bytes cell = csv_rows_cell(rows, i);
@@ -125,23 +125,68 @@ static size_t header_find(const struct sample *sample)
     return 0;
 }
 
-/* Returns the first line below those that begin as comments do; 0: the file begins with none. They
- * are not parsed, since a comment may have any separators and quotes. */
-static uint64_t marked_lines_end(struct text_file *file)
+static bool has_spaced_comma(struct torc_bytes line)
+{
+    return line.bytes != 0 && (memmem(line.data, line.bytes, ", ", 2) != NULL ||
+                                  memmem(line.data, line.bytes, "; ", 2) != NULL);
+}
+
+enum wording {
+    WORDING_NAMES,   /* "# first name,age" or "# name, age" */
+    WORDING_PHRASES, /* "# by me, today": names only if the rows have such spaces, too */
+    WORDING_PROSE,   /* "# sent by me,today" or "# source: me,today" */
+};
+
+static enum wording wording_of(struct torc_bytes line)
+{
+    const char *text = line.data;
+    size_t words = 0; /* of the present cell */
+    bool is_first_cell = true, is_in_word = false, has_phrase = false;
+    for (size_t i = 0; i < line.bytes; i++) {
+        const bool is_separator = strchr(",;\t|", text[i]) != NULL;
+        const bool is_mark = words == 0 && strchr("#/", text[i]) != NULL;
+        const bool is_letter = !is_separator && !is_mark && strchr(" \r\n", text[i]) == NULL;
+        words = is_separator ? 0 : words + (is_letter && !is_in_word);
+        is_in_word = is_letter;
+        is_first_cell &= !is_separator;
+        has_phrase |= words > 1;
+        if (is_first_cell && (words > 2 || text[i] == ':'))
+            return WORDING_PROSE;
+    }
+    return has_phrase && has_spaced_comma(line) ? WORDING_PHRASES : WORDING_NAMES;
+}
+
+/* The lines at the start of a file that begin as comments do. */
+struct marked_lines {
+    uint64_t below;   /* the first line after them; 0: there are none */
+    uint64_t fitting; /* the last one that could head the rows below; 0: none */
+    bool end_with_prose;
+};
+
+/* They are not parsed, since a comment may have any separators and quotes. */
+static struct marked_lines marked_lines_find(struct text_file *file)
 {
     const uint64_t end = file->at.offset + CSV_ROW_BYTES_MAX;
-    uint64_t below = 0;
+    struct marked_lines marked = {0};
+    enum wording last = WORDING_NAMES;
     text_file_mark(file);
     while (file->at.offset < end) {
         const struct torc_bytes line = text_file_peek_line(file, CSV_ROW_BYTES_MAX);
         const bool is_empty = line.bytes == 1 && strchr("\r\n", *(const char *)line.data) != NULL;
-        if (line.bytes > CSV_ROW_BYTES_MAX || (!is_empty && !has_comment_mark(line)))
+        if (line.bytes > CSV_ROW_BYTES_MAX)
             break;
-        below = is_empty ? below : file->at.line + 1;
+        if (has_comment_mark(line)) {
+            marked.below = file->at.line + 1;
+            last = wording_of(line);
+        } else if (!is_empty) {
+            marked.end_with_prose =
+                last == WORDING_PROSE || (last == WORDING_PHRASES && !has_spaced_comma(line));
+            break;
+        }
         text_file_pass(file, line.bytes);
     }
     text_file_rewind(file);
-    return below;
+    return marked;
 }
 
 static bool may_head(
@@ -159,10 +204,24 @@ static bool is_evident_header(const struct sample *sample, size_t index)
     return index + 1 < sample->rows && sample->row[index].has_only_names;
 }
 
-/* Some programs write the header itself as a comment, as in "#id,name". So a marked line that could
- * head the first unmarked row is left out only if it is prose, and that row is evidently a header.
+/* True if all rows above that line are divided alike, and there are several. */
+static bool is_table_above(const struct sample *sample, uint64_t line)
+{
+    size_t count = 0;
+    for (; count < sample->rows && sample->row[count].line < line; count++)
+        if (sample->row[count].cells != sample->cells)
+            return false;
+    return count > 1;
+}
+
+/*
+ * Some programs write the header itself as a comment, as in "#id,name" or "# id,name". So a marked
+ * line that could head the first unmarked row is left out only if it reads like a comment, and that
+ * row is evidently a header. A line with a space reads like one unless it is worded as names are,
+ * stands right above that row, and is the only one that fits.
  */
-static bool are_comments(struct csv_rows *rows, const struct sample *below)
+static bool are_comments(
+    struct csv_rows *rows, const struct sample *below, struct marked_lines *marked)
 {
     if (below->rows == 0)
         return false;
@@ -170,11 +229,17 @@ static bool are_comments(struct csv_rows *rows, const struct sample *below)
     const struct sampled_row *next = &below->row[header];
     const bool is_evident = is_evident_header(below, header);
     const struct sample all = sample_take(rows, below->separator, 0);
+    if (header + 1 == below->rows && is_table_above(&all, marked->below))
+        return false; /* the marked lines are the data, and the other one is a footer */
     for (size_t i = 0; i < all.rows && all.row[i].line < below->row[0].line; i++) {
         const struct sampled_row *row = &all.row[i];
-        const bool may_be_names = !row->is_prose && row->has_only_names && row->cells > 1;
-        if (may_head(row, next, rows->options->short_rows) && (!is_evident || may_be_names))
+        if (!may_head(row, next, rows->options->short_rows))
+            continue;
+        const bool stands_as_header = row->line + 1 == next->line && marked->fitting == 0;
+        const bool is_comment = row->has_space && (marked->end_with_prose || !stands_as_header);
+        if (!is_evident || (!is_comment && row->has_only_names && row->cells > 1))
             return false;
+        marked->fitting = row->line;
     }
     return true;
 }
@@ -230,9 +295,11 @@ bool csv_layout_find(
     rows->options = options;
     if (options->header != TABLE_NO_HEADER)
         text_file_pass_to(file, options->header);
-    const uint64_t below = options->header == 0 ? marked_lines_end(file) : 0;
+    struct marked_lines marked =
+        options->header == 0 ? marked_lines_find(file) : (struct marked_lines){0};
+    const uint64_t below = marked.below;
     struct sample sample = sample_choose(rows, separator, below);
-    const bool has_comments = below != 0 && are_comments(rows, &sample);
+    const bool has_comments = below != 0 && are_comments(rows, &sample, &marked);
     if (below != 0 && !has_comments)
         sample = sample_choose(rows, separator, 0);
     if (sample.rival != 0)
@@ -246,8 +313,13 @@ bool csv_layout_find(
     const size_t header = options->header == 0 ? header_find(&sample) : 0;
     if (header != 0 || has_comments) {
         text_file_pass_to(file, sample.row[header].line);
+        char rival[96] = "";
+        if (has_comments && marked.fitting != 0)
+            snprintf(rival, sizeof rival,
+                ", but the comment in line %" PRIu64 " fits the columns, and may be the header",
+                marked.fitting);
         doubt_report(file, file->at.line, DOUBT_TITLE,
-            "this line is taken for the header, and those above are left out");
+            "this line is taken for the header, and those above are left out%s", rival);
     }
     if (options->header == 0)
         header_question(rows, &sample, header);
