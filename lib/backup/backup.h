@@ -370,7 +370,6 @@ struct backup_reader {
     struct backup_block block;
     uint8_t *body; /* while the file is checked: of the block that was read last */
     struct backup_summary *summary;
-    uint32_t parents; /* that were merged with the file */
 
     /* Once the file is open, these are the sections that count. Each has whole values and whole
      * collections, so they can be read in any order. A partition may have several. */
@@ -393,6 +392,13 @@ bool backup_open_scratch(
  * reader then reads (backup_chain.c). That may lack keys which the job does not select. */
 bool backup_open(struct backup_reader *reader, struct backup_job *job, const char *path);
 void backup_close(struct backup_reader *reader);
+
+/* One of `of` equal parts of a file, from 1. */
+struct backup_part {
+    uint32_t number, of;
+};
+/* Checks the blocks in that part. All parts together find any damaged block. */
+bool backup_check_part(struct backup_job *job, const char *path, struct backup_part part);
 
 /* The first and last blocks of a file. Those that are missing or damaged have all bytes 0. */
 struct backup_outline {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/backup/merge.h"
@@ -184,26 +185,24 @@ bool backup_merge_open(struct backup_writer *writer, struct backup_reader *reade
 /* ---- files ---- */
 
 /* Writes nothing until all parents are checked. */
-static bool merge_with_parents(struct backup_writer *writer, struct backup_reader *newest)
+static bool merge_with_parents(struct backup_writer *writer, struct backup_reader *newest,
+    const struct backup_parents *parents)
 {
     struct backup_job *job = writer->job;
-    struct backup_parents parents = {0};
     struct backup_reader *reader = calloc(1 + BACKUP_PARENTS_MAX, sizeof *reader);
     if (reader == NULL)
         return BACKUP_NO_MEMORY(job);
-    bool fine = backup_parents_find(&parents, newest) && backup_may_merge(writer, newest, &parents);
+    bool fine = backup_may_merge(writer, newest, parents);
     uint32_t opened = 1;
-    for (reader[0] = *newest; fine && opened <= parents.count; opened++) {
-        const char *path = parents.path[opened - 1];
+    for (reader[0] = *newest; fine && opened <= parents->count; opened++) {
+        const char *path = parents->path[opened - 1];
         fine = backup_open_alone(&reader[opened], job, path) &&
                (reader[opened].summary->head.id == reader[opened - 1].summary->origin.parent ||
                    BACKUP_FAIL(job, TORC_EIO, "%s was replaced while it was being read", path));
     }
     fine = fine && backup_merge_open(writer, reader, opened);
-    newest->parents = parents.count;
     while (opened > 1)
         backup_close(&reader[--opened]);
-    backup_parents_free(&parents);
     free(reader);
     return fine;
 }
@@ -211,21 +210,26 @@ static bool merge_with_parents(struct backup_writer *writer, struct backup_reade
 bool backup_merge(struct backup_writer *writer, const char *path)
 {
     struct backup_reader newest;
-    const bool fine =
-        backup_open_alone(&newest, writer->job, path) && merge_with_parents(writer, &newest);
+    struct backup_parents parents = {0};
+    const bool fine = backup_open_alone(&newest, writer->job, path) &&
+                      backup_parents_find(&parents, &newest) &&
+                      merge_with_parents(writer, &newest, &parents);
+    backup_parents_free(&parents);
     backup_close(&newest);
     return fine;
 }
 
 /* Merges an increment into an open file, and gives its summary the totals of the result. */
-static bool merge_into(struct backup_reader *reader, int file, const char *name)
+static bool merge_into(
+    struct backup_reader *reader, const struct backup_parents *parents, int file, const char *name)
 {
     if (file < 0)
         return BACKUP_FAIL(reader->job, TORC_EIO,
             "%s cannot be opened: %s; TMPDIR chooses the folder for temporary files", name,
             strerror(errno));
     struct backup_writer *writer = backup_create_scratch(reader->job, file, name);
-    const bool fine = writer != NULL && merge_with_parents(writer, reader) && backup_finish(writer);
+    const bool fine =
+        writer != NULL && merge_with_parents(writer, reader, parents) && backup_finish(writer);
     if (fine) {
         reader->summary->keys = writer->summary.keys;
         if (writer->summary.highest > reader->summary->highest)
@@ -235,14 +239,35 @@ static bool merge_into(struct backup_reader *reader, int file, const char *name)
     return fine;
 }
 
-bool backup_verify(struct backup_reader *reader, struct backup_job *job, const char *path)
+/* The cache may still have a good copy of what is damaged on the disk. */
+static void drop_from_cache(const char *path)
 {
-    if (!backup_open_alone(reader, job, path))
+    struct stat status;
+    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode))
+        return;
+    const int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0)
+        return;
+    (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    close(file);
+}
+
+bool backup_verify(struct backup_reader *reader, struct backup_job *job, const char *path,
+    struct backup_check *check)
+{
+    struct backup_parents *parents = &check->parents;
+    drop_from_cache(path);
+    if (!backup_open_alone(reader, job, path) || !backup_parents_find_strictly(parents, reader))
         return false;
-    if (!backup_is_increment(&reader->summary->head))
+    for (uint32_t i = 0; i < parents->count; i++) {
+        drop_from_cache(parents->path[i]);
+        if (check->part.of != 0 && !backup_check_part(job, parents->path[i], check->part))
+            return false;
+    }
+    if (parents->count == 0 || check->part.of != 0)
         return true;
     const int sink = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    const bool fine = merge_into(reader, sink, "/dev/null");
+    const bool fine = merge_into(reader, parents, sink, "/dev/null");
     if (sink >= 0)
         close(sink);
     return fine;
@@ -255,19 +280,25 @@ bool backup_open(struct backup_reader *reader, struct backup_job *job, const cha
         return false;
     if (!backup_is_increment(&reader->summary->head))
         return true;
+    struct backup_parents parents = {0};
+    if (!backup_parents_find(&parents, reader)) {
+        backup_parents_free(&parents);
+        return false;
+    }
     /* The disk of the backups is the likeliest to have space, but it may be read-only. */
     int file =
         getenv("TMPDIR") == NULL && strcmp(path, "-") != 0 ? backup_temporary(path, name) : -1;
     if (file < 0)
         file = backup_temporary(NULL, name);
-    if (!merge_into(reader, file, name)) {
+    const bool is_merged = merge_into(reader, &parents, file, name);
+    backup_parents_free(&parents);
+    if (!is_merged) {
         if (file >= 0)
             close(file);
         return false;
     }
     struct backup_reader increment = *reader;
     const bool fine = backup_open_scratch(reader, job, file, increment.path);
-    reader->parents = increment.parents;
     backup_close(&increment);
     return fine;
 }

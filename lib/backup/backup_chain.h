@@ -10,7 +10,7 @@
 #ifndef BACKUP_BACKUP_CHAIN_H
 #define BACKUP_BACKUP_CHAIN_H
 
-#include "lib/backup/backup.h"
+#include "lib/backup/parents.h"
 
 /* Checks a file and its parents, and writes all blocks of the full backup but the end. */
 bool backup_merge(struct backup_writer *writer, const char *path);
@@ -18,7 +18,15 @@ bool backup_merge(struct backup_writer *writer, const char *path);
 bool backup_merge_open(
     struct backup_writer *writer, struct backup_reader *reader, uint32_t readers);
 
-/* As backup_open, but it needs no temporary file, and the reader has only its summary. */
-bool backup_verify(struct backup_reader *reader, struct backup_job *job, const char *path);
+/* The caller may set `part`, and sets all else to 0. It frees `parents` in any case. */
+struct backup_check {
+    struct backup_part part; /* of each parent that is read; all 0: they are read and merged */
+    struct backup_parents parents;
+};
+
+/* As backup_open, but it needs no temporary file, and the reader has only its summary. It reads
+ * from the disk, and not from the system's cache. */
+bool backup_verify(struct backup_reader *reader, struct backup_job *job, const char *path,
+    struct backup_check *check);
 
 #endif

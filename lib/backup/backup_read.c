@@ -330,6 +330,56 @@ void backup_close(struct backup_reader *reader)
     free(reader->numbered);
 }
 
+/* ---- a part of the file ---- */
+
+/* Moves to the first thing from that byte on that looks like a block. False: there is none near. */
+static bool seek_block(struct backup_reader *reader, uint64_t from)
+{
+    const uint64_t left = reader->bytes - from;
+    const size_t bytes = left < BACKUP_BODY_MAX ? left : BACKUP_BODY_MAX;
+    if (!read_at(reader, reader->body, bytes, from))
+        return false;
+    const uint8_t *magic = memmem(reader->body, bytes, BACKUP_MAGIC, sizeof reader->block.magic);
+    if (magic == NULL)
+        return false;
+    reader->at = from + (uint64_t)(magic - reader->body);
+    if (!read_at(reader, &reader->block, sizeof reader->block, reader->at))
+        return false;
+    reader->blocks = reader->block.number;
+    return true;
+}
+
+/* It also reads the first block of the next part, whose search would miss a damaged magic. */
+static bool is_part_intact(struct backup_reader *reader, struct backup_part part)
+{
+    const uint64_t length = reader->bytes / part.of, from = length * (part.number - 1);
+    const uint64_t end = part.number == part.of ? reader->bytes : from + length;
+    if (from != 0 && !seek_block(reader, from))
+        return false;
+    for (bool is_last = false; !is_last && reader->at != reader->bytes; reader->blocks++) {
+        if (wrong_block(reader) != NULL)
+            return false;
+        is_last = reader->at >= end;
+        reader->at += sizeof reader->block + reader->block.bytes;
+    }
+    return true;
+}
+
+bool backup_check_part(struct backup_job *job, const char *path, struct backup_part part)
+{
+    struct backup_reader reader;
+    TORC_ASSERT(part.number >= 1 && part.number <= part.of);
+    bool fine = begin(&reader, job, -1, path) && open_file(&reader);
+    /* The search may have found a value that looks like a block. So only the whole file can show
+     * that it is damaged. */
+    if (fine && !is_part_intact(&reader, part)) {
+        reader.at = reader.blocks = 0;
+        fine = check(&reader, reader.summary);
+    }
+    backup_close(&reader);
+    return fine;
+}
+
 /* ---- a look at both ends ---- */
 
 static bool peek_block(const struct backup_reader *reader, uint64_t at, enum backup_kind kind,

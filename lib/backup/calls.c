@@ -114,8 +114,10 @@ int torc_backup_verify(
 {
     struct call call;
     struct backup_reader reader = {.file = -1};
-    if (begin(&call, path, options) && backup_verify(&reader, &call.job, path))
+    struct backup_check check = {0};
+    if (begin(&call, path, options) && backup_verify(&reader, &call.job, path, &check))
         describe(&call, reader.summary, reader.bytes);
+    backup_parents_free(&check.parents);
     backup_close(&reader);
     return end(&call, result);
 }

@@ -11,17 +11,27 @@
 
 #include "engine/wire/level.h"
 
-/* The finished backups in one folder. */
+enum search { SEARCH_ANY_COPY, SEARCH_STRICTLY };
+
+/* The backups in one folder. */
 struct folder {
     char path[PATH_MAX];
     struct candidate {
         struct backup_head head;
         char *path;
+        bool has_end;
     } * file;
     uint32_t files;
 };
 
 /* ---- folders ---- */
+
+static bool is_same_file(const char *one, const char *other)
+{
+    struct stat a, b;
+    return one != NULL && stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+           a.st_ino == b.st_ino;
+}
 
 static void forget(struct folder *folder)
 {
@@ -29,6 +39,12 @@ static void forget(struct folder *folder)
         free(folder->file[--folder->files].path);
     free(folder->file);
     folder->file = NULL;
+}
+
+static bool is_being_written(const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+    return suffix != NULL && strcmp(suffix, ".part") == 0;
 }
 
 /* False: there is no memory. */
@@ -40,18 +56,24 @@ static bool consider(struct folder *folder, const char *name)
     folder->file = file != NULL ? file : folder->file;
     if (file == NULL || asprintf(&path, "%s/%s", folder->path, name) < 0)
         return false;
-    if (backup_peek(path, &outline) && outline.end.ended_ms != 0)
-        file[folder->files++] = (struct candidate){outline.head, path};
+    if (backup_peek(path, &outline) && (outline.end.ended_ms != 0 || !is_being_written(name)))
+        file[folder->files++] = (struct candidate){outline.head, path, outline.end.ended_ms != 0};
     else
         free(path);
     return true;
 }
 
-/* Lists the folder of a file, or the current one for a pipe. False: there is no memory. */
+/* Returns the folder of a file behind all symbolic links, or the current one for a pipe. */
+static const char *folder_of(const char *file, char real[PATH_MAX])
+{
+    return realpath(file, real) != NULL ? dirname(real) : ".";
+}
+
+/* False: there is no memory. */
 static bool list_beside(struct folder *folder, const char *file)
 {
     char real[PATH_MAX];
-    const char *path = realpath(file, real) != NULL ? dirname(real) : ".";
+    const char *path = folder_of(file, real);
     if (strcmp(path, folder->path) == 0)
         return true;
     forget(folder);
@@ -67,24 +89,35 @@ static bool list_beside(struct folder *folder, const char *file)
 }
 
 /* Returns the allocated path of a parent or, if it is not there, of the file to complain about. */
-static char *locate(const struct folder *folder, const struct backup_origin *origin)
+static char *locate(
+    const struct folder *folder, const struct backup_origin *origin, enum search search)
 {
-    const struct candidate *best = NULL;
-    struct backup_outline outline;
-    for (uint32_t i = 0; i < folder->files; i++)
-        if (folder->file[i].head.id == origin->parent &&
-            (best == NULL || backup_is_increment(&best->head)))
-            best = &folder->file[i];
+    const struct candidate *best = NULL, *truncated = NULL;
+    for (uint32_t i = 0; i < folder->files; i++) {
+        const struct candidate *file = &folder->file[i];
+        if (file->head.id != origin->parent)
+            continue;
+        if (!file->has_end)
+            truncated = file;
+        else if (best == NULL || backup_is_increment(&best->head))
+            best = file;
+    }
+    if (best == NULL && search == SEARCH_STRICTLY)
+        best = truncated;
     if (best != NULL)
         return strdup(best->path);
     const char *name = strrchr(origin->parent_path, '/');
     char *beside;
-    if (name == NULL ||
-        (backup_peek(origin->parent_path, &outline) && outline.head.id == origin->parent))
+    if (name == NULL)
         return strdup(origin->parent_path);
     if (asprintf(&beside, "%s%s", folder->path, name) < 0)
         return NULL;
-    if (access(beside, F_OK) == 0)
+    /* A copy whose head is damaged can be recognized only by its name. */
+    struct backup_outline outline;
+    const bool is_damaged_copy = search == SEARCH_STRICTLY && !backup_peek(beside, &outline);
+    const bool has_original =
+        backup_peek(origin->parent_path, &outline) && outline.head.id == origin->parent;
+    if (access(beside, F_OK) == 0 && (is_damaged_copy || !has_original))
         return beside;
     free(beside);
     return strdup(origin->parent_path);
@@ -101,15 +134,15 @@ static const char *fault_of(const char *path, uint64_t id, struct backup_outline
     return outline->head.id != id ? "has been replaced by another backup" : NULL;
 }
 
-static bool find_all(
-    struct backup_parents *parents, const struct backup_reader *newest, struct folder *folder)
+static bool find_all(struct backup_parents *parents, const struct backup_reader *newest,
+    struct folder *folder, enum search search)
 {
     struct backup_outline outline = {.origin = newest->summary->origin};
     for (const char *child = newest->path; outline.origin.parent != 0;) {
         if (parents->count == BACKUP_PARENTS_MAX)
             return BACKUP_FAIL(newest->job, TORC_EIO, "%s has more than %u parents: merge %s first",
                 newest->path, BACKUP_PARENTS_MAX, child);
-        char *path = list_beside(folder, child) ? locate(folder, &outline.origin) : NULL;
+        char *path = list_beside(folder, child) ? locate(folder, &outline.origin, search) : NULL;
         if (path == NULL)
             return BACKUP_NO_MEMORY(newest->job);
         parents->path[parents->count++] = path;
@@ -127,8 +160,21 @@ static bool find_all(
 bool backup_parents_find(struct backup_parents *parents, const struct backup_reader *child)
 {
     struct folder folder = {0};
-    const bool fine = find_all(parents, child, &folder);
+    const bool fine = find_all(parents, child, &folder, SEARCH_ANY_COPY);
     forget(&folder);
+    return fine;
+}
+
+bool backup_parents_find_strictly(struct backup_parents *parents, const struct backup_reader *child)
+{
+    struct folder folder = {0};
+    char own[PATH_MAX], other[PATH_MAX];
+    const bool fine = find_all(parents, child, &folder, SEARCH_STRICTLY);
+    forget(&folder);
+    for (uint32_t i = 0; fine && i < parents->count; i++)
+        if (!is_same_file(folder_of(child->path, own), folder_of(parents->path[i], other)))
+            BACKUP_WARN(child->job, "%s cannot be restored without %s, which is in another folder",
+                child->path, parents->path[i]);
     return fine;
 }
 
@@ -139,13 +185,6 @@ void backup_parents_free(struct backup_parents *parents)
 }
 
 /* ---- what a new file may continue and replace ---- */
-
-static bool is_same_file(const char *one, const char *other)
-{
-    struct stat a, b;
-    return one != NULL && stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-           a.st_ino == b.st_ino;
-}
 
 static bool is_among(const char *path, const struct backup_parents *parents)
 {

@@ -4,6 +4,9 @@
  * and moved, as long as they stay in one folder. A full backup with that id comes first: it is the
  * result of a merge, after which older files may be gone. If the folder has no such file, the
  * parent is expected at its former path.
+ *
+ * A restore takes any copy that it can get. A check is stricter: whoever checks a copied folder
+ * wants to know about that copy, and not about the originals.
  */
 #ifndef BACKUP_PARENTS_H
 #define BACKUP_PARENTS_H
@@ -20,6 +23,10 @@ struct backup_parents {
 
 /* Finds all parents of an open file. It checks only the first and last blocks of each. */
 bool backup_parents_find(struct backup_parents *parents, const struct backup_reader *child);
+/* The same for a check. It fails if the folder has only a damaged copy of a parent, and warns of
+ * each parent in another folder. */
+bool backup_parents_find_strictly(
+    struct backup_parents *parents, const struct backup_reader *child);
 void backup_parents_free(struct backup_parents *parents);
 
 /* False if the merge of these files would replace a later backup, or one of the parents, which

@@ -25,6 +25,7 @@ static struct {
     const char *prefix, *merged;
     uint64_t wait_ns;
     bool no_pause;
+    struct backup_part part;
 } chosen;
 static bool has_wait, verifies;
 
@@ -34,7 +35,8 @@ struct report {
     FILE *to; /* stderr if the backup itself goes to standard output */
     const char *path, *what;
     uint64_t bytes, paused_ns;
-    uint32_t parents; /* that were checked with the file */
+    char *const *parent; /* the paths of those that were checked with the file */
+    uint32_t parents;
     const struct backup_summary *summary;
 };
 
@@ -82,12 +84,20 @@ static void print_text(const struct report *report)
         fprintf(report->to, "%s between %s and %s",
             summary->gaps != NULL ? "read" : "each partition as it was at one moment", begun,
             ended);
-    if (report->parents != 0)
+    if (report->parents != 0 && chosen.part.of != 0)
+        fprintf(report->to, "; it is an increment, and only part %u/%u of each parent was checked",
+            chosen.part.number, chosen.part.of);
+    else if (report->parents != 0)
         fprintf(report->to, "; it is an increment, and was checked with its %u parent%s",
             report->parents, report->parents > 1 ? "s" : "");
     else if (backup_is_increment(&summary->head))
         fputs("; it has only the changes since its parent", report->to);
     fprintf(report->to, "%s\n", backup_selection_text(summary));
+    for (uint32_t i = 0; i < report->parents; i++) {
+        fputs("  parent ", report->to);
+        cli_print_word(report->to, report->parent[i], strlen(report->parent[i]));
+        fputc('\n', report->to);
+    }
 }
 
 static void print_json(const struct report *report)
@@ -109,6 +119,13 @@ static void print_json(const struct report *report)
         cli_set_text(json, "parent", summary->origin.parent_path);
     else
         json_object_set_new(json, "parent", json_null());
+    if (verifies) {
+        json_t *parents = json_array();
+        for (uint32_t i = 0; i < report->parents; i++)
+            json_array_append_new(
+                parents, cli_json_text(report->parent[i], strlen(report->parent[i])));
+        json_object_set_new(json, "parents", parents);
+    }
     backup_set_gaps(json, summary);
     if (report->to == stdout) {
         cli_print_json(json);
@@ -135,14 +152,19 @@ static int print_report(const struct cli *cli, const struct report *report)
 static int verify(const struct cli *cli, const char *path)
 {
     struct backup_reader reader;
+    struct backup_check check = {.part = chosen.part};
     int status = CLI_NO;
-    if (backup_verify(&reader, cli_job(cli), path))
+    if (backup_verify(&reader, cli_job(cli), path, &check)) {
+        const bool is_whole = reader.summary->gaps == NULL && chosen.part.of == 0;
         status = print_report(cli, &(struct report){.to = stdout,
                                        .path = path,
-                                       .what = reader.summary->gaps != NULL ? "undamaged" : "whole",
+                                       .what = is_whole ? "whole" : "undamaged",
                                        .bytes = reader.bytes,
-                                       .parents = reader.parents,
+                                       .parent = check.parents.path,
+                                       .parents = check.parents.count,
                                        .summary = reader.summary});
+    }
+    backup_parents_free(&check.parents);
     backup_close(&reader);
     return status;
 }
@@ -196,6 +218,8 @@ static const char *wrong_options(const struct torc_backup_options *options)
     if (verifies && (chosen.buckets.count + chosen.directories.count + chosen.services.count != 0 ||
                         *chosen.prefix != 0 || has_wait))
         return "--verify checks the whole file: leave out the options that choose keys";
+    if (chosen.part.of != 0 && !verifies)
+        return "--part is only for --verify";
     if (chosen.services.count != 0 && chosen.directories.count == 0)
         return "--service is only for --data-dir: running nodes have their services";
     return NULL;
@@ -392,6 +416,19 @@ static const char *take_wait(struct cli *cli, const char *value)
                : "must be a time, in seconds or with a unit, such as 0, 10 or 5m";
 }
 
+static const char *take_part(struct cli *cli, const char *value)
+{
+    char first[8], second[8], more;
+    uint64_t number, of;
+    (void)cli;
+    if (sscanf(value, "%7[0-9]/%7[0-9]%c", first, second, &more) != 2 ||
+        cli_take_number(second, 1, UINT32_MAX, &of) != NULL ||
+        cli_take_number(first, 1, of, &number) != NULL)
+        return "must name one of several parts, from 1, such as 3/12";
+    chosen.part = (struct backup_part){(uint32_t)number, (uint32_t)of};
+    return NULL;
+}
+
 static const char *take_bandwidth(struct cli *cli, const char *value)
 {
     uint64_t *bytes = &cli_job(cli)->options.bandwidth;
@@ -403,6 +440,8 @@ static const char *take_bandwidth(struct cli *cli, const char *value)
 static const struct cli_row backup_rows[] = {
     {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,
         take_verify},
+    {"--part", "K/N", "with --verify: read all of FILE, but only the Kth of N parts of each parent",
+        0, take_part},
     {"--since", "FILE",
         "write an increment: only the changes since this earlier backup, its parent", 0,
         take_since},
@@ -481,9 +520,10 @@ const struct cli_verb cli_verbs_backup[] = {
                 "error; with --verify, it is read from standard input.",
         .exits = exits,
         .fields = CLI_ITEMS({"file, bytes", "the file, and its length"},
-            {"keys, buckets, accounts",
-                "how many the file contains; --verify counts an increment with its parents"},
+            {"keys, buckets, accounts", "how many the file contains; without --part, --verify "
+                                        "counts an increment with its parents"},
             {"parent", "the path that the parent of an increment had; else null"},
+            {"parents", "with --verify: the paths of the parents that were read, the newest first"},
             {"paused_ms", "how long this command has paused transactions"},
             {"generation", "tells clusters with the same id apart; 0: unknown"},
             {"cluster", "id of the cluster that was backed up"},
