@@ -22,7 +22,7 @@ groups:
     rules:
       # The machine that runs torc-backup.timer has this metric (docs/operating/backup.md).
       - alert: TorcBackupOld
-        expr: time() - last_over_time(torc_backup_last_success_timestamp_seconds[7d]) > 7200
+        expr: abs(time() - last_over_time(torc_backup_last_success_timestamp_seconds[7d])) > 7200
         for: 0s
         labels: {severity: warning}
         annotations:

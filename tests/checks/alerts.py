@@ -24,6 +24,7 @@ CASES = [
     (UP + ["y c up 0"], {"TorcNodeDown": "warning", "TorcNoAnswer": "critical"}),
     (UP + ["x c torc_backup_last_success_timestamp_seconds -600"], {}),  # the test begins at time 0
     (UP + ["x c torc_backup_last_success_timestamp_seconds -7200"], {"TorcBackupOld": "warning"}),
+    (UP + ["x c torc_backup_last_success_timestamp_seconds 86400"], {"TorcBackupOld": "warning"}),  # a wrong date
     (UP + [f"x p probe_ssl_earliest_cert_expiry {15 * 86400}"], {}),
     (UP + [f"x p probe_ssl_earliest_cert_expiry {13 * 86400}"], {"TorcRedisCertificateExpiring": "warning"}),
     ([], {"TorcNoAnswer": "critical"}),

@@ -62,6 +62,7 @@ lab_tests = {
   'lab-backup': files('lab_backup'),
   'lab-backup-guides': files('lab_backup_guides'),
   'lab-backup-increments': files('lab_backup_increments'),
+  'lab-backup-scheduled': files('lab_backup_scheduled'),
   'lab-backup-faults': files('lab_backup_faults'),
   'lab-backup-incomplete': files('lab_backup_incomplete'),
   'lab-import': files('lab_import'),
