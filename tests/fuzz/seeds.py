@@ -60,6 +60,8 @@ def backup_chain():
 def backups():
     yield backup_chain()
     yield interleaved_backup()
+    with tarfile.open(ROOT / "tests/recorded/backups/series-level-6.tar.xz") as archive:
+        yield b"".join(archive.extractfile(f"{number}.torc").read() for number in (7, 6, 5, 4))  # with survivors
     for recording, name in (("67958b8a/three-nodes-every-feature", "backup"),
                             ("level-3/three-nodes-every-feature", "backup"),
                             ("level-3/pair-applications", "backup-small")):

@@ -86,3 +86,5 @@ foreach recording : recordings
     args: [files('back_up_recorded.py'), torc.full_path(), files(recording + '.json')], depends: torc,
     suite: ['cluster', has_twin ? 'long' : 'slow'], timeout: 120)
 endforeach
+test('recorded-series-level-6', python, depends: torc, suite: 'cluster',
+  args: [files('merge_recorded.py'), torc.full_path(), files('backups/series-level-6.tar.xz')])

@@ -29,3 +29,5 @@ foreach part : ['data', 'members']
   test('manuals-' + part, files('lab_manuals'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'] + (part == 'members' ? ['long'] : []), timeout: 600)
 endforeach
+test('upgrade-series-0.5.0', own_net, args: [files('lab_series'), '0.5.0'], env: lab_env, depends: [torcd, torc],
+  suite: ['cluster', 'lab', 'upgrade'], timeout: 600)
