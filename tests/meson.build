@@ -99,6 +99,9 @@ foreach name, row : {
   'upgrades-transactions': ['--upgrades --transactions', 5, 'upgrade,transaction', 'upgrade'],
   'salvage': ['--losses --memory', 4, 'stale_copy,salvage,crash_in_catch_up,overlapping_outage', 'slow'],
   'stale-disk': ['--losses --disk', 8, 'stale_copy', 'long'],
+  'hiccups': ['--shipped --digests --watches', 2, 'hiccup_in_repair,hiccup_in_watch,hiccup_in_increment', 'slow'],
+  'scenes': ['--shipped', 3, 'uneven_power,one_copy', 'slow'],
+  'pair': ['--pair', 3, 'one_copy,timed_failover', 'slow'],
 }
   # Each test has seeds of its own. It begins after one of the slow worlds, which cost the most.
   sim_first_seed = get_variable('sim_first_seed', 2) + 200
@@ -117,6 +120,7 @@ test('sim-upgrades-old-client', files('releases/judged'),
   suite: ['sim', 'upgrade'], timeout: 600)
 test('sim-expect', python, args: [sim_replay, 'expect', torc_sim], suite: 'sim', timeout: 120)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)
+test('sim-abort', python, args: [sim_replay, 'abort', torc_sim], suite: 'sim')
 test('sim-refuse', python, args: [sim_replay, 'refuse', torc_sim], suite: 'sim')
-test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '1', '--runs', '2', '--sim', torc_sim,
-  '--keep', meson.current_build_dir()], suite: ['sim', 'slow'], timeout: 60)
+test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '1', '--runs', '2', '--seed', '2',
+  '--sim', torc_sim, '--keep', meson.current_build_dir()], suite: ['sim', 'slow'], timeout: 60)

@@ -12,6 +12,8 @@
 #define FLAPS       8u
 #define FLAPS_FELT  5u /* a new leader does not know of earlier ones */
 
+#define DEFAULT_AWAY_NS UINT64_C(3000000000)
+
 /* True if a worker's packet has more than a probe and acknowledgements, or cannot be read. */
 static bool carries_data(const struct wire_packet *packet)
 {
@@ -214,6 +216,11 @@ static bool chains_have_min_members(const struct state *state)
     return true;
 }
 
+static uint64_t data_away_ns(const struct world *world)
+{
+    return world->config.data_away_ns != 0 ? world->config.data_away_ns : DEFAULT_AWAY_NS;
+}
+
 const char *cuts_last(struct cuts *cuts)
 {
     struct world *world = cuts->world;
@@ -222,7 +229,7 @@ const char *cuts_last(struct cuts *cuts)
     bool too_many_are_out = false;
     world_lose_if(world, is_lost, cuts);
     for (unsigned look = 0; look < END_AWAYS * LOOKS; look++) {
-        world_run(world, world->config.data_away_ns / LOOKS);
+        world_run(world, data_away_ns(world) / LOOKS);
         const bool is_due = progress_is_due(cuts),
                    stalls = is_due && !chains_avoid(cuts, without_data);
         if (stalls && !chains_avoid(cuts, stopped_from) && ++stalled > STALL_AWAYS * LOOKS)
@@ -255,12 +262,12 @@ const char *cuts_flap(struct cuts *cuts)
     for (unsigned flap = 0; flap < FLAPS; flap++) {
         const unsigned served = nodes_in_chains(world_newest(world)), leader = world_leader(world);
         world_lose_if(world, is_lost, cuts);
-        world_run(world, 2 * world->config.data_away_ns);
+        world_run(world, 2 * data_away_ns(world));
         /* A member does not back off if it had no chains, or if one of them needs it. */
         felt +=
             (served & ~nodes_in_chains(world_newest(world))) != 0 || world_leader(world) != leader;
         cuts_end(cuts);
-        world_run(world, 2 * world->config.data_away_ns);
+        world_run(world, 2 * data_away_ns(world));
     }
     const struct state *state = world_newest(world);
     const bool needs_all = state_min_members(state) >= state_data_members(state);

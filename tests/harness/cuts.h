@@ -12,7 +12,7 @@
 enum cut_kind { CUT_NONE, CUT_ALL, CUT_DATA, CUT_LARGE, CUT_KINDS };
 
 struct cuts {
-    struct world *world; /* its configuration must name data_away_ns */
+    struct world *world;
     uint8_t kind[WORLD_NODES_MAX + 1][WORLD_NODES_MAX + 1]; /* by the ids of sender and receiver */
     unsigned dropped[WORLD_NODES_MAX + 1]; /* a bit for each node with which it has lost data */
     uint64_t rest_ns; /* so long without a change, the cluster counts as settled */

@@ -42,9 +42,6 @@
     X(condition_needs_operator)                                                                    \
     X(order_kept)                                                                                  \
     X(transfer_beyond_limit)                                                                       \
-    X(scan_held)                                                                                   \
-    X(drained_onto_fault)                                                                          \
-    X(too_few_voters)                                                                              \
     X(waits_for_session)
 
 /* What the checker cannot see: a bug could hide here. */
@@ -52,8 +49,7 @@
     X(call_during_loss)                                                                            \
     X(scan_piece_failed)                                                                           \
     X(plan_outdated)                                                                               \
-    X(plan_held_up)                                                                                \
-    X(calls_unbounded)
+    X(plan_held_up)
 
 /* Where the product is weak: the check is right, and the product falls short of it. */
 #define EXCUSES_WEAK(X)                                                                            \
@@ -61,13 +57,11 @@
     X(damage_copied)                                                                               \
     X(child_changes_worker)                                                                        \
     X(transfer_seeks_mtu)                                                                          \
-    X(write_put_off)                                                                               \
     X(frozen_scan_waits)                                                                           \
     X(memory_outgrown)                                                                             \
     X(damage_hides_move)                                                                           \
     X(restore_without_memory)                                                                      \
     X(late_change)                                                                                 \
-    X(sender_locked_out)                                                                           \
     X(link_seeks_mtu)                                                                              \
     X(parts_dropped)
 

@@ -48,6 +48,7 @@ struct end {
 struct guests {
     struct world *world;
     unsigned nodes;
+    unsigned slower; /* guests_slow_down */
     struct prng prng;
     struct end keeper, guest; /* clients of the operator and of the guest */
     void (*crew_added)(void *context, const struct account *crew);
@@ -189,7 +190,8 @@ static void guest_step(void *context, struct torc_burst *burst)
     struct guests *guests = context;
     if (!guests->is_stopped && burst->now_ns >= guests->guest.next_ns) {
         call_begin(guests, burst->now_ns);
-        guests->guest.next_ns = burst->now_ns + 1 + prng_next(&guests->prng) % (2 * CALL_NS);
+        guests->guest.next_ns =
+            burst->now_ns + 1 + prng_next(&guests->prng) % (2 * CALL_NS * guests->slower);
     }
     end_step(&guests->guest, guests, burst);
 }
@@ -202,7 +204,7 @@ static void guest_follow(struct guests *guests, const struct account_table *tabl
         return;
     if (guests->revoked_ns == 0)
         guests->revoked_ns = now_ns;
-    if (guests->account.id != 0 && now_ns < guests->revoked_ns + REVOKED_NS)
+    if (guests->account.id != 0 && now_ns < guests->revoked_ns + REVOKED_NS * guests->slower)
         return;
     guests->account = *row;
     guests->known_at = table->changes;
@@ -265,7 +267,7 @@ static void operator_step(void *context, struct torc_burst *burst)
     if (!guests->is_stopped && burst->now_ns >= guests->keeper.next_ns) {
         const struct state *state = world_newest(guests->world);
         const struct account *crew = state != NULL ? account_named(&state->accounts, "crew") : NULL;
-        guests->keeper.next_ns = burst->now_ns + 10 * MS;
+        guests->keeper.next_ns = burst->now_ns + 10 * MS * guests->slower;
         /* A forced election undoes an account that only the lost nodes knew. */
         if (state != NULL && crew == NULL && wire_epoch_recoveries(state->epoch) != 0)
             guests->lacks_crew = guests->crew_added != NULL;
@@ -289,6 +291,7 @@ struct guests *guests_create(struct world *world, unsigned nodes, uint64_t seed,
     struct guests *guests = calloc(1, sizeof *guests);
     *guests = (struct guests){.world = world,
         .nodes = nodes,
+        .slower = 1,
         .prng = {seed ^ 0xacc0u},
         .crew_added = crew_added,
         .lacks_crew = crew_added != NULL,
@@ -296,6 +299,11 @@ struct guests *guests_create(struct world *world, unsigned nodes, uint64_t seed,
     end_begin(guests, &guests->keeper, 0);
     world_client(world, OPERATOR, operator_step, guests);
     return guests;
+}
+
+void guests_slow_down(struct guests *guests, unsigned factor)
+{
+    guests->slower = factor;
 }
 
 void guests_destroy(struct guests *guests)

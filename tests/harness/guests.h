@@ -18,6 +18,9 @@ struct guests;
 struct guests *guests_create(struct world *world, unsigned nodes, uint64_t seed,
     void (*crew_added)(void *context, const struct account *crew), void *context);
 
+/* Makes the pauses between calls, and between changes of the account, so many times as long. */
+void guests_slow_down(struct guests *guests, unsigned factor);
+
 /* These take NULL, too. */
 void guests_destroy(struct guests *guests);
 void guests_stop(struct guests *guests);

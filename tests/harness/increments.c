@@ -8,6 +8,8 @@
 #include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
 
+#define EXPIRY_SLACK_MS 100u /* even right clocks differ, and each leader measures them again */
+
 /* ---- the comparison ---- */
 
 /* Adds a record's bytes to its item, which is *item unless the record is the first one. False: the
@@ -52,15 +54,23 @@ static bool load(
     return fine;
 }
 
-/* The time of an expiry is not compared: it moves when the cluster corrects its clock. */
-static bool is_in(const struct table_item *item, const struct item_table *table, uint64_t now_ms)
+static bool is_same_expiry(const struct increments *increments, uint64_t one_ms, uint64_t other_ms)
+{
+    if (increments->is_time_steady == NULL || !*increments->is_time_steady)
+        return (one_ms == 0) == (other_ms == 0);
+    return one_ms <= other_ms + EXPIRY_SLACK_MS && other_ms <= one_ms + EXPIRY_SLACK_MS;
+}
+
+static bool is_in(const struct increments *increments, const struct table_item *item,
+    const struct item_table *table, uint64_t now_ms)
 {
     const struct table_item *same = item_table_find(
         table, (struct item_name){{item->bytes, item->key_bytes}, item->bucket, item->is_page});
     if (same ==
         NULL) /* a full backup leaves out what has expired, even if the store still has it */
         return item->expiry_ms != 0 && item->expiry_ms <= now_ms;
-    return same->version == item->version && (same->expiry_ms == 0) == (item->expiry_ms == 0) &&
+    return same->version == item->version &&
+           is_same_expiry(increments, same->expiry_ms, item->expiry_ms) &&
            same->value_bytes == item->value_bytes &&
            memcmp(same->bytes, item->bytes, item->key_bytes + item->value_bytes) == 0;
 }
@@ -86,7 +96,7 @@ static void compare(struct increments *increments, const struct backup_reader *e
             if (item->version > then->version || earlier->summary->index[item->bucket] == 0)
                 continue;
             increments->compared++;
-            if (!is_in(item, &old, now_ms))
+            if (!is_in(increments, item, &old, now_ms))
                 snprintf(increments->broken, sizeof increments->broken,
                     "a merged chain of backups %s: %s, version %" PRIu64 ", in partition %u.%u",
                     fault, stored_key_text((struct torc_bytes){item->bytes, item->key_bytes}, text),

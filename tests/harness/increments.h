@@ -20,8 +20,11 @@ struct increments {
     struct program_backup file[INCREMENTS_MAX]; /* the last one is the next parent */
     uint32_t files;
     struct backup_head head; /* of that one */
-    /* The most that a node's time of day was ahead of the program's so far; NULL: none was. */
+    /* The most that the cluster's time of day was ahead of the program's so far; NULL: never. */
     const int64_t *day_ahead_ms;
+    /* True while the cluster has not corrected its clock, which moves all expiries; NULL: it may
+     * have. */
+    const bool *is_time_steady;
     uint64_t compared; /* items, so far */
     char broken[1024]; /* what did not hold; "": all did */
 };

@@ -24,7 +24,7 @@
 #include "engine/wire/wire.h"
 
 #define WORLD_NODES_MAX   9u
-#define WORLD_CLIENTS_MAX 16u
+#define WORLD_CLIENTS_MAX 19u
 #define WORLD_PORT        7400u
 #define WORLD_CLUSTER     0x7465737420776c64u
 

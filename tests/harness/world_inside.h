@@ -103,8 +103,6 @@ struct world {
     void (*started)(void *, unsigned);
     void *started_context;
     uint64_t hash;
-    uint64_t too_long;   /* packets that a path has dropped for their length */
-    uint64_t locked_out; /* packets that a seal with few places has dropped, since it was full */
     struct story *story;
     struct world_seals *seals; /* NULL: packets are not protected */
     struct train *train;       /* NULL: packets travel singly */

@@ -355,10 +355,7 @@ void world_seals_receive(
     for (uint32_t i = 0; i < burst->rx_count || i == 0; i++) {
         struct torc_burst single = {
             .rx = burst->rx + i, .rx_count = burst->rx_count > 0 ? 1 : 0, .now_ns = burst->now_ns};
-        const uint64_t unplaced = seal->counters.drop_unplaced;
         seal_receive(seal, &single);
-        if (seal->config.senders == FEW_SENDERS)
-            seals->world->locked_out += seal->counters.drop_unplaced - unplaced;
         burst->is_signed = single.is_signed;
         if (single.rx_count == 0)
             continue;

@@ -68,10 +68,7 @@ static bool world_too_long(struct world *world, unsigned host, struct torc_addr 
         fprintf(stderr, "a packet of %u bytes is larger than the MTU\n", bytes);
         abort();
     }
-    const bool is_dropped =
-        bytes > world_packet_bytes(world) || (mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu);
-    world->too_long += is_dropped;
-    return is_dropped;
+    return bytes > world_packet_bytes(world) || (mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu);
 }
 
 static void world_send_from(struct world *world, unsigned host, struct torc_addr from,

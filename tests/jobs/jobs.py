@@ -97,6 +97,9 @@ JOBS = {
         Targets(MINIMAL)]),
     "mutants": Job("each planted bug must fail a test", "test", [
         "tests/mutants/run"]),
+    "search": Job("the simulator on fresh seeds, for a quarter of an hour", "main", [
+        "ninja -C build-test tests/torc-sim",
+        "tools/soak 0.25 --sim build-test/tests/torc-sim"], (MAIN,)),
     "models": Job("Spin explores the rules of replication", "test", [
         Tests(MAIN, "model")]),
     "fuzz": Job("each fuzzer for 30 s", "test", [

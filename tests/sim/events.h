@@ -20,11 +20,20 @@
     X(damaged_log, "logs that were damaged or shortened")                                          \
     X(deleted_file, "files of logs that were deleted")                                             \
     X(pause, "pauses of a node")                                                                   \
+    X(hiccup, "short stalls of a node or its control")                                             \
+    X(hiccup_in_repair, "hiccups while a damaged replica was found and repaired")                  \
+    X(hiccup_in_watch, "hiccups before a watch resumed")                                           \
+    X(hiccup_in_increment, "hiccups while an increment was made and compared")                     \
+    X(full_logs, "crashes of all nodes while a log was full")                                      \
+    X(uneven_power, "power failures that hit one node first")                                      \
+    X(other_file, "leaders whose file differed from the others")                                   \
+    X(one_copy, "long times with one copy")                                                        \
     X(cut, "cuts of the network")                                                                  \
     X(accusation, "healthy members that the leader took for lagging")                              \
     X(unaware_member, "steps of a member that had a lease, but was left behind")                   \
     X(lasting_cut, "runs with cuts that lasted")                                                   \
-    X(timed_failover, "faults that had to cost no more than a pause")                              \
+    X(timed_failover, "faults during which progress was due")                                      \
+    X(timed_call, "calls of probes that were answered while progress was due")                     \
     X(dropped_caches, "decisions that the leader made again without its caches")                   \
     X(stale_copy, "chains that continued from a stale copy")                                       \
     X(short_chain, "chains that fell below min_members")                                           \

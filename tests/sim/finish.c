@@ -11,6 +11,7 @@
 #include "tests/sim/checks/outage.h"
 #include "tests/sim/checks/state.h"
 #include "tests/sim/faults/lasting.h"
+#include "tests/sim/faults/scenes.h"
 #include "tests/sim/operators/buckets.h"
 #include "tests/sim/run_internal.h"
 
@@ -180,24 +181,26 @@ static void fail_whole(struct run *run, const char *what)
     run_fail(run, "liveness", why);
 }
 
-static bool nobody_lags(struct world *world, void *context)
+static bool nobody_is_on_probation(struct world *world, void *context)
 {
     const struct state *state = world_newest(world);
     (void)context;
     for (uint16_t i = 0; state != NULL && i < state->slots; i++)
-        if (state_is_lagging(&state->member[i]))
+        if (state_is_lagging(&state->member[i]) || state_is_isolated(&state->member[i]))
             return false;
     return true;
 }
 
-/* After many relapses, a member has to keep up for 32 probations before it returns (rule F8). */
-static void await_probation(struct run *run)
+/* After many relapses, a member has to keep up for 32 probations before it returns (rule F8). One
+ * that was isolated or has crashed many times waits for 32 times data_away. */
+static bool await_service(struct run *run)
 {
-    const uint64_t away_ns = plan_data_away_ns(&run->plan),
-                   noisy_ns = 2 * plan_lease_ns(&run->plan);
-    if (!nobody_lags(run->world, NULL))
-        (void)world_run_until(
-            run->world, nobody_lags, NULL, 32 * (away_ns > noisy_ns ? away_ns : noisy_ns));
+    const uint64_t probation_ns =
+        later_of(plan_data_away_ns(&run->plan), 2 * plan_lease_ns(&run->plan));
+    if (world_serving(run->world, 30 * S))
+        return true;
+    return !nobody_is_on_probation(run->world, NULL) &&
+           world_serving(run->world, 32 * probation_ns);
 }
 
 /* All serve, at full strength and balanced. */
@@ -216,14 +219,24 @@ static void run_heal(struct run *run)
         (void)world_run_until(run->world, run_mended, run, 30 * S);
         upgrades_mend(run->upgrades);
     }
-    await_probation(run);
-    const bool serves = world_serving(run->world, 30 * S);
+    const bool serves = await_service(run);
     const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
     /* Clients may have written more than there is memory for in all replicas. */
     if (!is_whole && !EXCUSED(memory_outgrown, world_lacks_memory(run->world)))
         fail_whole(run, serves ? "after everything healed the chains are not whole and balanced"
                                : "after everything healed the cluster does not serve");
     run->healed_ns = world_now_ns(run->world);
+}
+
+/* The last checks compare all replicas at rest, so no member may lag any more. */
+static void run_end_hiccups(struct run *run)
+{
+    if (run->plan.hiccup_every_ns == 0 || !run->result.passed)
+        return;
+    hiccups_stop(&run->hiccups);
+    world_run(run->world, RUN_SETTLE_NS);
+    if (!await_service(run) && !EXCUSED(memory_outgrown, world_lacks_memory(run->world)))
+        fail_whole(run, "after the last hiccup the cluster does not serve");
 }
 
 /* A key's read may have to wait for what was left over to be committed. */
@@ -273,8 +286,6 @@ static void run_until_rest(struct run *run)
 static void run_check_past(struct run *run)
 {
     run_check_answers(run);
-    if (!run->options->no_checks)
-        service_judge(run->service);
     if (weather_broken(run->weather) != NULL)
         run_fail(run, "back-off", weather_broken(run->weather));
 }
@@ -282,9 +293,13 @@ static void run_check_past(struct run *run)
 /* Heals all faults, and lets the workloads make their last checks. */
 static void run_end_workloads(struct run *run)
 {
+    planner_stop(run->planner);
+    if (run->plan.scene != SCENE_NONE) {
+        run_heal(run);
+        scenes_play(run);
+    }
     scans_stop(run->scans);
     transactions_stop(run->transactions);
-    planner_stop(run->planner);
     tables_stop(run->tables);
     logs_stop(run->logs);
     watching_stop(run->watching);
@@ -292,6 +307,9 @@ static void run_end_workloads(struct run *run)
     run_heal(run); /* while the crew still writes */
     if (lasting_strike(run))
         run_heal(run);
+    if (world_whole(run->world))
+        progress_demand(run->progress, PROBE_WRITES);
+    progress_stop(run->progress);
     crew_stop(run->crew);
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
@@ -301,6 +319,7 @@ static void run_end_workloads(struct run *run)
     if (run->result.passed)
         transactions_finish(run->transactions);
     watching_finish(run->watching);
+    scenes_resume_watches(run);
     run_look(run);
 }
 
@@ -313,8 +332,11 @@ void run_finish(struct run *run)
             return;
         run_end_workloads(run);
     }
-    if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
+    run_end_hiccups(run);
+    if (run->result.passed && sim_digests_damage(run)) {
+        run_end_hiccups(run);
         run_settle(run);
+    }
     if (run->plan.ends != 0)
         run_expire(run);
     run_read_all(run);

@@ -14,10 +14,10 @@ sim_sources = files(
   'checks/expiry.c',
   'checks/fate.c',
   'checks/outage.c',
+  'checks/progress.c',
   'checks/promise.c',
   'checks/rollout.c',
   'checks/rules.c',
-  'checks/service.c',
   'checks/state.c',
   'checks/transfers.c',
   'faults/crashes.c',
@@ -25,10 +25,13 @@ sim_sources = files(
   'faults/digests.c',
   'faults/disaster.c',
   'faults/disks.c',
+  'faults/hiccups.c',
   'faults/lasting.c',
   'faults/plan.c',
   'faults/plan_live.c',
+  'faults/plan_shipped.c',
   'faults/plots.c',
+  'faults/scenes.c',
   'faults/stranger.c',
   'faults/strays.c',
   'faults/weather.c',
@@ -63,6 +66,7 @@ sim_sources = files(
   'workloads/crowds.c',
   'workloads/log_order.c',
   'workloads/logs.c',
+  'workloads/probe.c',
   'workloads/scans.c',
   'workloads/tables.c',
   'workloads/watches.c',
@@ -74,10 +78,12 @@ sim_dep = declare_dependency(link_with: sim, dependencies: [cluster_world_dep, c
 # another, so they link the engine file by file, without LTO.
 sim_link_args = []
 foreach name : ['machine_apply_burst', 'session_apply', 'session_applied', 'vnode_request_defer',
-    'kv_remove_key', 'raft_step']
+    'kv_remove_key', 'raft_step', 'vnode_read']
   sim_link_args += '-Wl,--wrap=' + name
 endforeach
 sim_taps_dep = declare_dependency(link_whole: engine_by_file, link_args: sim_link_args)
 
+test('sim-draws', executable('sim-test-draws', files('faults/plan_test.c'),
+  dependencies: [sim_dep, sim_taps_dep, program_dep, cmocka]), suite: 'sim')
 test('sim-checker', executable('sim-test-checker', files('history/checker_test.c'),
   dependencies: [sim_dep, cmocka]), suite: 'sim', timeout: 60)

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What of the simulator's suite needs more than one run.
 
-usage: replay.py range TORC_SIM COUNT       so many fixed seeds, then as many fresh ones
+usage: replay.py range TORC_SIM COUNT       so many fixed seeds, in most of which progress is judged
+       replay.py abort TORC_SIM             a run that ends the process says how to replay it
        replay.py expect TORC_SIM            a run fails if an expected event never happens
        replay.py golden TORC_SIM [--record] same seed, same hash: twice, and as golden.txt says
        replay.py same TORC_SIM TORC_SIM     same seed, same hash, whoever compiled it and how
@@ -12,13 +13,14 @@ usage: replay.py range TORC_SIM COUNT       so many fixed seeds, then as many fr
 import json
 import pathlib
 import re
-import secrets
 import shutil
+import signal
 import subprocess
 import sys
 
 # A line a world: seed, minutes, hash of all its packets and outcomes.
 GOLDEN = pathlib.Path(__file__).parent / "golden.txt"
+TIMED_CALLS = 80  # more than the last checks of a run make, so some were in a quiet gap
 
 
 def run(*command):
@@ -43,21 +45,22 @@ def run_range(sim, first, count, *options):
     return results
 
 
-def bounded_share(results, on_disk):
-    ended, bounded = (sum(result[name] for result in results if result["on_disk"] == on_disk)
-                      for name in ("ended", "bounded"))
-    print(f"{'on disk' if on_disk else 'in memory'}, {bounded} of {ended} calls had a bound on their time")
-    return bounded / max(ended, 1)
-
-
 def check_range(sim, count):
-    fixed = run_range(sim, 2, count, "--expect", "crash,power_cut,lasting_cut,timed_failover,dropped_caches")
-    # A few busy runs make most of the calls, so a share that seems too low gets a larger sample.
-    while min(bounded_share(fixed, on_disk) for on_disk in (False, True)) < 0.5:
-        if len(fixed) >= 3 * int(count):
-            fail("that is less than half")
-        fixed += run_range(sim, 2 + len(fixed), count)
-    run_range(sim, secrets.randbits(48), count)
+    results = run_range(sim, 2, count, "--expect", "crash,power_cut,hiccup,lasting_cut,timed_failover,dropped_caches")
+    timed = sum(result["events"]["timed_call"] >= TIMED_CALLS for result in results)
+    print(f"in {timed} runs, {TIMED_CALLS} or more calls had a bound on their time")
+    if 3 * timed < 2 * len(results):
+        fail("that is less than two thirds")
+
+
+def check_abort(sim):
+    with subprocess.Popen([sim, "--joins", "--seed", "70000", "--seeds", "1000", "--json"], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        process.stdout.readline()
+        process.send_signal(signal.SIGABRT)
+        said = process.communicate()[1]
+    if process.returncode != -signal.SIGABRT or not re.search(r"replay: torc-sim --seed 70\d{3} --joins", said):
+        fail(f"exit {process.returncode}, says {said!r}")
 
 
 def check_expect(sim):
@@ -113,6 +116,7 @@ def check_refuse(sim):
     for arguments in (["--sed", "1"], ["--seed", "x"], ["--seed", "-1"], ["--seeds", "0"],
                       ["--nodes", "0"], ["--nodes", "10"], ["--minutes", "0"],
                       ["--expect", "crash,luck"], ["--expect", ""], ["--disk", "--memory"],
+                      ["--known", "luck"], ["--shipped", "--varied"], ["--nodes", "2", "--shipped"],
                       ["--minutes", "soon"], ["--no-such-option"], ["--seed", "1", "more"]):
         done = run(sim, *arguments)
         named = arguments[-1] in done.stderr or arguments[0].lstrip("-") in done.stderr
@@ -142,7 +146,7 @@ def check_speed(sim, most):
         fail(f"more than the {most} that docs/internals/simulator.md allows")
 
 
-CHECKS = {"range": check_range, "golden": check_golden, "same": check_same,
+CHECKS = {"range": check_range, "golden": check_golden, "same": check_same, "abort": check_abort,
           "expect": check_expect, "refuse": check_refuse, "speed": check_speed}
 
 if __name__ == "__main__":

@@ -120,7 +120,7 @@ static void run_watch_control(void *context, unsigned id)
     run->is_aimed |= weather_aim(run->weather);
     if (run->plan.world.compare_ns != 0)
         sim_digests_follow(&run->digests, run->world, id);
-    service_follow(run->service);
+    progress_follow(run->progress);
     caches_follow(run, id);
 }
 
@@ -206,12 +206,14 @@ static void run_weather(struct run *run, uint64_t ns)
         weather_turn(run->weather);
         backups_turn(run->backups);
     }
+    while (progress_is_awaited(run->progress))
+        world_run(run->world, plan_beat_ns(&run->plan));
 }
 
 void run_new_weather(struct run *run, uint64_t ns)
 {
     weather_destroy(run->weather);
-    service_note_healed(run->service);
+    progress_note_healed(run->progress);
     run->weather = weather_create(run);
     run_weather(run, ns);
 }
@@ -252,7 +254,7 @@ static void run_count_events(const struct run *run)
     const struct watching_counts watched = watching_counts(run->watching);
     const struct transactions_counts judged = transactions_counts(run->transactions);
     HAPPENED(refused_quota, rules_saw_quota_refused(run->rules));
-    HAPPENED(put_off_write, rules_saw_put_off(run->rules, RUN_BEGIN_NS, world_now_ns(run->world)));
+    HAPPENED(put_off_write, rules_saw_put_off(run->rules));
     HAPPENED(scan_piece, scans_pieces(run->scans));
     HAPPENED(snapshot_scan, scans_moments(run->scans));
     HAPPENED(table_call, tables_checked_calls(run->tables));
@@ -312,7 +314,7 @@ static void run_begin_checks(struct run *run)
     run->upgrades = upgrades_create(run->world, &run->plan, run->fate);
     run->echo = echo_create(run->world, config->nodes, config->workers);
     run->transfers = transfer_rules_create(run->world, &run->plan, run->fate);
-    run->service = service_check_create(run);
+    run->progress = progress_check_create(run);
     caches_begin(run);
     world_watch_control(run->world, run_watch_control, run);
     taps_connect(run);
@@ -329,7 +331,7 @@ static void run_end_checks(struct run *run)
     rules_destroy(run->rules);
     fate_destroy(run->fate);
     echo_destroy(run->echo);
-    service_check_destroy(run->service);
+    progress_check_destroy(run->progress);
 }
 
 /* Runs one of the small clusters that a seed draws beside its main one. */
@@ -381,6 +383,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run.transactions = transactions_create(run.world, &run.plan, run.crew, run.fate);
     if (run.plan.watches)
         run.watching = watching_create(run.world, &run.plan, run.crew, run.fate);
+    run.hiccups = (struct hiccups){.run = &run, .prng = {seed ^ 0x41cc09ull}};
+    hiccups_start(&run.hiccups);
     run.weather = weather_create(&run);
     run.backups = backups_create(&run);
     if (run.plan.recovers)

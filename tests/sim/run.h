@@ -33,7 +33,6 @@ struct run_result {
     uint64_t hash;      /* of all packets and outcomes: the same seed gives the same, everywhere */
     uint64_t calls, done, refused, unknown, never;
     uint64_t packets, virtual_ns;
-    uint64_t ended, bounded; /* plain calls that ended, and those whose time had a bound */
     struct sim_events events;
     struct excuse_counts excused;
     uint64_t

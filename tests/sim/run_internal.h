@@ -8,12 +8,13 @@
 #include "tests/sim/checks/caches.h"
 #include "tests/sim/checks/echo.h"
 #include "tests/sim/checks/fate.h"
+#include "tests/sim/checks/progress.h"
 #include "tests/sim/checks/rules.h"
-#include "tests/sim/checks/service.h"
 #include "tests/sim/checks/transfers.h"
 #include "tests/sim/faults/days.h"
 #include "tests/sim/faults/digests.h"
 #include "tests/sim/faults/disaster.h"
+#include "tests/sim/faults/hiccups.h"
 #include "tests/sim/faults/stranger.h"
 #include "tests/sim/faults/strays.h"
 #include "tests/sim/faults/weather.h"
@@ -29,6 +30,10 @@
 #define MS 1000000ull
 #define S  1000000000ull
 
+/* Numbers of clients. The crew and the operators have lower ones, and guests.c the last three. */
+#define RUN_CLIENT_PROBES  (WORLD_CLIENTS_MAX - 6) /* and the next one */
+#define RUN_CLIENT_HICCUPS (WORLD_CLIENTS_MAX - 4)
+
 struct run {
     const struct run_options *options;
     struct plan plan;
@@ -41,6 +46,7 @@ struct run {
     struct history history;
     struct record record;
     struct days days;
+    struct hiccups hiccups;
     struct strays strays;
     struct echo *echo;
     struct upgrades *upgrades;
@@ -55,7 +61,7 @@ struct run {
     struct stranger stranger;
     struct disaster disaster;
     struct sim_digests digests;
-    struct service_check *service;
+    struct progress_check *progress;
     struct cache_check caches;
     uint8_t division_phase;
     bool is_aimed; /* a fault has been moved to an earlier time */

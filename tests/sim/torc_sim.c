@@ -7,11 +7,14 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <malloc.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "engine/base/assert.h"
 #include "engine/seal/keys.h"
 #include "tests/harness/rejoin.h"
 #include "tests/harness/story.h"
@@ -41,8 +44,18 @@ static const struct {
     FEATURE(digests), FEATURE(plans), FEATURE(crowds), FEATURE(skew), FEATURE(full),
     FEATURE(settings), FEATURE(tables), FEATURE(logs), FEATURE(restores), FEATURE(watches),
     FEATURE(divides), FEATURE(losses), FEATURE(upgrades), FEATURE(recover), FEATURE(unequal),
-    FEATURE(trains), FEATURE(cuts), FEATURE(topology), FEATURE(addresses), FEATURE(lag)};
+    FEATURE(trains), FEATURE(cuts), FEATURE(topology), FEATURE(addresses), FEATURE(lag),
+    FEATURE(shipped), FEATURE(pair), FEATURE(varied)};
 #define FEATURES (sizeof features / sizeof *features)
+
+#define KNOWN_FAULT_NAME(name, text) #name,
+static const char *const known_names[KNOWN_FAULTS] = {"", KNOWN_FAULT_LIST(KNOWN_FAULT_NAME)};
+
+/* The run in progress, for the message if it ends the process. */
+static struct {
+    uint64_t seed;
+    char replay[640]; /* a line with the command that repeats it */
+} running;
 
 static void usage(FILE *out)
 {
@@ -53,10 +66,14 @@ static void usage(FILE *out)
         "  --seeds K     run K worlds, from seed N on (default 1)\n"
         "  --nodes M     1 to 9 nodes (default: drawn)\n"
         "  --minutes V   virtual minutes of work (default 1); quiet gaps add to that, and\n"
-        "                one world in twenty is slow, and lasts a hundred times as long\n"
+        "                worlds with long timers last longer\n"
         "  --expect A,B  run up to 25 times K worlds until these events have happened, or fail;\n"
         "                tests/sim/events.h lists them\n"
-        "  --disk        the data begins on disk; else in half of the worlds\n"
+        "  --shipped     the settings and timers of a new cluster; else in half of the worlds\n"
+        "  --pair        those of a pair with a witness; else in a tenth of the worlds\n"
+        "  --varied      drawn settings and short timers, as in the other worlds\n"
+        "  --known NAME  show a fault that is not fixed yet; tests/sim/faults/known.h lists them\n"
+        "  --disk        the data begins on disk\n"
         "  --memory      the data begins in memory\n"
         "  --scans       another client scans all buckets, again and again\n"
         "  --transactions  clients also run transactions and prepare branches\n"
@@ -134,8 +151,7 @@ static void print_json(uint64_t seed, const struct run_result *r)
         seed, r->passed ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
-    printf("\", \"on_disk\": %s, \"ended\": %" PRIu64 ", \"bounded\": %" PRIu64 ", \"events\": {",
-        r->is_on_disk ? "true" : "false", r->ended, r->bounded);
+    printf("\", \"on_disk\": %s, \"events\": {", r->is_on_disk ? "true" : "false");
     for (enum sim_event i = 0; i < SIM_EVENTS; i++)
         printf("%s\"%s\": %" PRIu64, i != 0 ? ", " : "", sim_event_name(i), r->events.count[i]);
     fputs("}, \"excuses\": {", stdout);
@@ -203,21 +219,50 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         plan_text);
     if (!options->trace)
         print_story(seed, options, r);
-    printf("  replay: %storc-sim --seed %" PRIu64,
+    fputs(running.replay, stdout);
+}
+
+static void note_running(uint64_t seed, const struct options *options)
+{
+    char text[sizeof running.replay] = "";
+    FILE *line = fmemopen(text, sizeof text, "w");
+    TORC_ASSERT(line != NULL);
+    running.seed = seed;
+    fprintf(line, "  replay: %storc-sim --seed %" PRIu64 "%s",
         getenv("TORC_JUDGE") != NULL        ? "tests/releases/judged "
         : getenv("TORC_OLD_CLIENT") != NULL ? "tests/releases/judged env -u TORC_JUDGE "
                                             : "",
-        seed);
+        seed, options->joins ? " --joins" : "");
     for (size_t i = 0; i < FEATURES; i++)
         if (*((const char *)&options->run.plan + features[i].offset) != 0)
-            printf(" --%s", features[i].name);
+            fprintf(line, " --%s", features[i].name);
+    if (options->run.plan.known != KNOWN_NONE)
+        fprintf(line, " --known %s", known_names[options->run.plan.known]);
     if (options->protect != NULL)
-        printf(" --protect %s", options->protect);
+        fprintf(line, " --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
-        printf(" --nodes %u", options->run.plan.nodes);
+        fprintf(line, " --nodes %u", options->run.plan.nodes);
     if (options->minutes != 1)
-        printf(" --minutes %g", options->minutes);
-    printf(" --trace\n");
+        fprintf(line, " --minutes %g", options->minutes);
+    fputs(" --trace\n", line);
+    fclose(line);
+    memcpy(running.replay, text, sizeof text);
+}
+
+static void on_assertion(const char *what, const char *file, int line)
+{
+    fflush(stdout); /* the end of a trace */
+    fprintf(
+        stderr, "seed %" PRIu64 ": %s:%d: assertion failed: %s\n", running.seed, file, line, what);
+    abort();
+}
+
+/* The harness aborts too, for example if a node cannot read its logs. */
+static void on_abort(int number)
+{
+    const ssize_t written = write(STDERR_FILENO, running.replay, strlen(running.replay));
+    (void)written;
+    raise(number);
 }
 
 /* How often something happened, and in how many runs. */
@@ -227,7 +272,6 @@ struct tally {
 
 struct totals {
     uint64_t runs, failures, calls, virtual_ns, hash;
-    uint64_t ended[2], bounded[2]; /* calls in memory, and on disk */
     struct tally excused[EXCUSES], happened[SIM_EVENTS];
 };
 
@@ -246,8 +290,6 @@ static void add_run(struct totals *totals, const struct run_result *r)
     totals->calls += r->calls;
     totals->virtual_ns += r->virtual_ns;
     totals->hash = totals->hash * 31 + r->hash;
-    totals->ended[r->is_on_disk] += r->ended;
-    totals->bounded[r->is_on_disk] += r->bounded;
     add_tallies(totals->excused, r->excused.uses, EXCUSES);
     add_tallies(totals->happened, r->events.count, SIM_EVENTS);
 }
@@ -262,11 +304,6 @@ static void print_tallies(const struct totals *totals)
         if (totals->happened[i].times != 0)
             printf("happened: %-24s %9" PRIu64 " times in %" PRIu64 " runs\n", sim_event_name(i),
                 totals->happened[i].times, totals->happened[i].runs);
-    for (unsigned on_disk = 0; on_disk < 2; on_disk++)
-        if (totals->ended[on_disk] != 0)
-            printf("bounded:  %" PRIu64 " %% of the calls %s\n",
-                100 * totals->bounded[on_disk] / totals->ended[on_disk],
-                on_disk ? "on disk" : "in memory");
 }
 
 /* Returns an expected event that has not happened yet, or SIM_EVENTS. */
@@ -306,6 +343,7 @@ static int run_all(const struct options *options)
     struct totals totals = {0};
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t seed = options->seed; needs_another_seed(options, &totals); seed++) {
+        note_running(seed, options);
         const struct run_result r =
             options->joins ? run_join(seed, options) : run_seed(seed, &options->run);
         add_run(&totals, &r);
@@ -350,6 +388,7 @@ enum {
     OPTION_BENCHMARK,
     OPTION_HISTORY,
     OPTION_PROTECT,
+    OPTION_KNOWN,
     OPTION_HELP,
     OPTION_FEATURE = 256 /* and its index */
 };
@@ -390,6 +429,17 @@ static int take_expect(struct options *options, const char *text)
         text += bytes;
     } while (*text++ == ',');
     return 0;
+}
+
+static int take_known(struct options *options, const char *text)
+{
+    for (enum known_fault i = KNOWN_NONE + 1; i < KNOWN_FAULTS; i++) {
+        if (strcmp(text, known_names[i]) == 0) {
+            options->run.plan.known = i;
+            return 0;
+        }
+    }
+    return bad("--known", "a name from tests/sim/faults/known.h is wanted");
 }
 
 static int take_option(struct options *options, int option, const char *text)
@@ -433,6 +483,8 @@ static int take_option(struct options *options, int option, const char *text)
         return 0;
     case OPTION_PROTECT:
         return take_protect(options, text);
+    case OPTION_KNOWN:
+        return take_known(options, text);
     case OPTION_HELP:
         usage(stdout);
         exit(0);
@@ -457,7 +509,7 @@ int main(int argc, char **argv)
         {"trace", 0, NULL, OPTION_TRACE}, {"json", 0, NULL, OPTION_JSON},
         {"joins", 0, NULL, OPTION_JOINS}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
         {"history", 1, NULL, OPTION_HISTORY}, {"protect", 1, NULL, OPTION_PROTECT},
-        {"help", 0, NULL, OPTION_HELP}};
+        {"known", 1, NULL, OPTION_KNOWN}, {"help", 0, NULL, OPTION_HELP}};
     for (size_t i = 0; i < FEATURES; i++)
         longs[OPTION_HELP + i] =
             (struct option){features[i].name, 0, NULL, OPTION_FEATURE + (int)i};
@@ -476,5 +528,14 @@ int main(int argc, char **argv)
         return bad(argv[optind], "an argument that means nothing here");
     if (options.run.plan.disk && options.run.plan.memory)
         return bad("--memory", "it excludes --disk");
+    const struct plan_options *plan = &options.run.plan;
+    const bool is_shipped = plan->shipped || plan->pair || plan->known != KNOWN_NONE;
+    if (is_shipped && plan->varied)
+        return bad("--varied", "it excludes --shipped, --pair and --known");
+    if (is_shipped && plan->nodes != 0 && (plan->nodes < 3 || (plan->pair && plan->nodes > 3)))
+        return bad("--nodes", "a pair has 3 nodes, and the shipped settings need at least 3");
+    base_assert_handler_set(on_assertion);
+    sigaction(
+        SIGABRT, &(struct sigaction){.sa_handler = on_abort, .sa_flags = (int)SA_RESETHAND}, NULL);
     return run_all(&options);
 }

@@ -40,13 +40,15 @@ void copies_draw(struct plan *plan, bool always)
         plan->restart_every_ns == 0 || plan->moves_to_disk)
         return;
     plan->loses = true;
-    plan->world.trust_sync = prng_below(&prng, 2) == 0;
+    const bool is_varied = plan->kind == PLAN_VARIED;
+    plan->world.trust_sync = is_varied && prng_below(&prng, 2) == 0;
     plan->restart_every_ns = plan->length_ns / (4 + prng_below(&prng, 12)) + MS;
     plan->down_for_ns = plan->restart_every_ns / (1 + prng_below(&prng, 3));
     plan->wipes = 40;
-    if (plan->world.replicas == 3 && plan->world.class.min_members < 3 && prng_below(&prng, 3) != 0)
+    if (is_varied && plan->world.replicas == 3 && plan->world.class.min_members < 3 &&
+        prng_below(&prng, 3) != 0)
         plan->world.replicas = 2; /* so that the voters outlive a chain */
-    if (plan->world.replicas == 2 && prng_below(&prng, 3) == 0)
+    if (is_varied && plan->world.replicas == 2 && prng_below(&prng, 3) == 0)
         plan->world.class.min_members = 2;
     plan->ails = false;
     plan->loses_files = plan_is_on_disk(plan) && prng_below(&prng, 2) == 0;

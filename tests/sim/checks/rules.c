@@ -10,7 +10,6 @@
 #include "engine/node/inside.h"
 #include "engine/node/internal.h"
 #include "engine/placement/quota_fit.h"
-#include "engine/replication/read_lease.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/checks/fate.h"
 #include "tests/sim/checks/state.h"
@@ -51,10 +50,7 @@ struct rules {
     struct rules_ring ring[RULES_EPOCHS];
     uint32_t credit[WORLD_NODES_MAX + 1][RULES_WORKERS][RULES_LINKS];
     uint64_t steps;
-    bool saw_quota_refused;
-    uint64_t *put_off;    /* [(nodes + 1) * TORC_WORKERS_MAX] as last seen: see_put_off */
-    uint64_t *put_off_ns; /* [put_offs] the times at which these rose */
-    size_t put_offs, put_offs_max;
+    bool saw_quota_refused, saw_put_off;
     char broken[320];
 };
 
@@ -73,7 +69,6 @@ struct rules *rules_create(
     size_t vnodes = (size_t)places * (config->nodes + 1);
     rules->seen = calloc(vnodes, sizeof *rules->seen);
     rules->epoch = calloc(config->nodes + 1, sizeof *rules->epoch);
-    rules->put_off = calloc((config->nodes + 1ull) * TORC_WORKERS_MAX, sizeof *rules->put_off);
     return rules;
 }
 
@@ -83,8 +78,6 @@ void rules_destroy(struct rules *rules)
     free(rules->row);
     free(rules->begun);
     free(rules->seen);
-    free(rules->put_off);
-    free(rules->put_off_ns);
     free(rules->epoch);
     free(rules);
 }
@@ -279,20 +272,48 @@ static void forget_gone(struct rules *rules, unsigned id, const struct node *nod
     }
 }
 
-/* A member that was left behind keeps its lease. It must not lack a committed entry while it could
- * answer a read by itself. */
-static void check_read_lease(
-    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t row, uint32_t i)
+static void check_is_current(
+    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t i, const char *deed)
 {
+    const uint32_t row = row_of_vnode(rules, set, i);
     const struct rules_seen *seen = seen_of(rules, row, id);
-    HAPPENED(unaware_member, 1);
-    if (!read_lease_suffices(set, i))
-        return;
+    const uint64_t last = log_last(set->chains.log, i);
     for (unsigned other = 1; other <= rules->nodes; other++)
         if (seen_of(rules, row, other)->begun == seen->begun &&
-            seen_of(rules, row, other)->committed > seen->last)
-            broken(rules, id, row, "may read in chain epoch %llu, but lacks entry %llu (rule F1)",
-                (unsigned long long)seen->epoch, (unsigned long long)seen->last + 1);
+            seen_of(rules, row, other)->committed > last)
+            broken(rules, id, row, "%s in chain epoch %llu, but lacks entry %llu (rule F1)", deed,
+                (unsigned long long)seen->epoch, (unsigned long long)last + 1);
+}
+
+/* True if a grant has come over that link in the chain's epoch, and has not ended. */
+static bool has_grant(const struct vnode_set *set, const struct chain *chain, uint32_t link)
+{
+    const struct link_lease *lease = &set->chains.link[link].lease;
+    return lease->epoch >= chain->epoch &&
+           set->chains.now_ns < lease->half_ns + set->ring->read_lease_ns / 2;
+}
+
+/* Rule F1, as the internals state it: may a full member that has its lease read by itself? */
+static bool is_entitled_to_read(const struct vnode_set *set, uint32_t i)
+{
+    const struct chain *chain = &set->chains.chain[i];
+    if (set->distrusts_clock)
+        return false;
+    if (chain->length < 3 || set->ring->read_lease_ns == 0)
+        return true;
+    return has_grant(set, chain, set->vnode[i].tail_link) ||
+           (chain->position > 0 && has_grant(set, chain, chain->link[CHAIN_UP])) ||
+           (chain->position + 1 < chain->length && has_grant(set, chain, chain->link[CHAIN_DOWN]));
+}
+
+void rules_check_read(
+    struct rules *rules, unsigned id, const struct vnode_set *set, const struct wire_frame *frame)
+{
+    const struct rules_seen *seen =
+        seen_of(rules, row_of(rules, frame->class, frame->partition), id);
+    if (seen->epoch == frame->epoch && fate_lagged_epoch(rules->fate, id) > seen->epoch)
+        check_is_current(
+            rules, id, set, vnode_find(set, frame->class, frame->partition), "answers a read");
 }
 
 /*
@@ -312,7 +333,10 @@ static void check_lease(
         return;
     }
     if (fate_lagged_epoch(rules->fate, id) > seen->epoch) {
-        check_read_lease(rules, id, set, row, i);
+        /* A member that was left behind keeps its lease, and its read lease counts instead. */
+        HAPPENED(unaware_member, 1);
+        if (is_entitled_to_read(set, i))
+            check_is_current(rules, id, set, i, "may read");
         return;
     }
     broken(rules, id, row,
@@ -377,28 +401,12 @@ bool rules_saw_quota_refused(const struct rules *rules)
     return rules->saw_quota_refused;
 }
 
-/* Notes when a worker tells a client to wait for memory or for a window. */
-static void see_put_off(
-    struct rules *rules, unsigned id, unsigned worker, const struct counters *counters)
-{
-    uint64_t *seen = &rules->put_off[id * TORC_WORKERS_MAX + worker];
-    const uint64_t count = counters->busy_quota + counters->busy_sessions, before = *seen;
-    *seen = count;
-    if (count == before || count == 0)
-        return;
-    if (rules->put_offs == rules->put_offs_max) {
-        rules->put_offs_max = 2 * rules->put_offs_max + 64;
-        rules->put_off_ns = realloc(rules->put_off_ns, rules->put_offs_max * sizeof(uint64_t));
-    }
-    rules->put_off_ns[rules->put_offs++] = world_now_ns(rules->world);
-}
-
 void rules_check(struct rules *rules, unsigned id, unsigned worker)
 {
     const struct node *node = world_node(rules->world, id);
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     uint32_t vnodes = inside_vnodes(node, worker);
-    see_put_off(rules, id, worker, set->counters);
+    rules->saw_put_off |= set->counters->busy_quota + set->counters->busy_sessions != 0;
     check_ring(rules, id);
     forget_gone(rules, id, node);
     for (uint32_t i = 0; i < vnodes; i++) {
@@ -458,12 +466,9 @@ void rules_check_quiet(struct rules *rules)
     }
 }
 
-bool rules_saw_put_off(const struct rules *rules, uint64_t from_ns, uint64_t to_ns)
+bool rules_saw_put_off(const struct rules *rules)
 {
-    for (size_t i = 0; i < rules->put_offs; i++)
-        if (rules->put_off_ns[i] >= from_ns && rules->put_off_ns[i] <= to_ns)
-            return true;
-    return false;
+    return rules->saw_put_off;
 }
 
 const char *rules_broken(const struct rules *rules)

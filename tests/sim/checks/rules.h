@@ -22,6 +22,7 @@
 struct rules;
 
 struct fate;
+struct vnode_set;
 
 /* `fate` stays the caller's. */
 struct rules *rules_create(
@@ -32,6 +33,9 @@ struct rules *rules_renew(struct rules *rules, const struct world_config *config
 
 /* After a step of that worker. */
 void rules_check(struct rules *rules, unsigned id, unsigned worker);
+/* The member has just answered this linearizable read, without asking another member. */
+void rules_check_read(
+    struct rules *rules, unsigned id, const struct vnode_set *set, const struct wire_frame *frame);
 /* A node was started, with an empty memory. */
 void rules_restarted(struct rules *rules, unsigned id);
 /* Everything is quiet and whole: all members of each chain hold the same, all committed. */
@@ -43,7 +47,7 @@ const char *rules_broken(const struct rules *rules);
 /* True if a member lacked the memory for a higher quota. */
 bool rules_saw_quota_refused(const struct rules *rules);
 
-/* True if a write had to wait for memory or for a window at some time in between. */
-bool rules_saw_put_off(const struct rules *rules, uint64_t from_ns, uint64_t to_ns);
+/* True if a write had to wait for memory or for a window. */
+bool rules_saw_put_off(const struct rules *rules);
 
 #endif

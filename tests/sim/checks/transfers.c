@@ -160,7 +160,7 @@ static void note_limits(struct transfer_rules *rules, unsigned id)
 static bool network_is_exact(const struct plan *plan)
 {
     return plan->world.duplication + plan->world.straggle == 0 &&
-           plan->clock_every_ns + plan->pause_every_ns == 0;
+           plan->clock_every_ns + plan->pause_every_ns + plan->hiccup_every_ns == 0;
 }
 
 static void take_piece(struct transfer_rules *rules, unsigned id, uint32_t bytes)

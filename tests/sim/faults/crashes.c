@@ -47,7 +47,7 @@ static void take_down(struct crashes *crashes, unsigned id, enum way_down way, u
     if (crashes->away[id].return_ns != 0 || world_node(run->world, id) == NULL)
         return;
     run_tell(run, "node %u %s", id, stories[way]);
-    service_note_fault(run->service, (struct fault){FAULT_OF_NODE, id, .for_ns = for_ns});
+    progress_note_fault(run->progress, (struct fault){FAULT_OF_NODE, id, .for_ns = for_ns});
     crashes->away[id].return_ns = world_now_ns(run->world) + for_ns;
     crashes->away[id].is_leaving = way == DOWN_LEAVES;
     switch (way) {
@@ -179,7 +179,7 @@ static void start_again(struct crashes *crashes, unsigned id)
     const unsigned workers = world_workers_of(run->world, id);
     run_tell(run, "node %u returns", id);
     if (world_node(run->world, id) != NULL) {
-        service_note_fault(run->service, (struct fault){.kind = FAULT_OF_NODE, .node = id});
+        progress_note_fault(run->progress, (struct fault){.kind = FAULT_OF_NODE, .node = id});
         (crashes->away[id].is_leaving ? world_stop : world_kill)(run->world, id);
     }
     crashes->away[id].return_ns = 0;

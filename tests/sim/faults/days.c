@@ -11,6 +11,7 @@
 #define DAY_MS    86400000u
 #define WRONG_MS  2000u          /* a wrong clock is at least so far off */
 #define SPREAD_MS 10             /* right clocks are at most so far off */
+#define STEADY_MS 50             /* a time of day that is at most so far off counts as right */
 #define NEAR_MS   (WRONG_MS / 2) /* a time of day that is this near to a clock comes from it */
 #define ROUNDS_NS (200 * MS_NS)  /* two rounds of the leader */
 #define TOLD_NS   (1000 * MS_NS) /* until all nodes have another time */
@@ -43,7 +44,6 @@ static void set_clocks(struct days *days)
         const int64_t ahead_ms =
             common_ms(days) + (id == days->wrong ? days->wrong_ms : own_ms(days, id));
         world_day_ahead(days->world, id, ahead_ms);
-        days->furthest_ms = ahead_ms > days->furthest_ms ? ahead_ms : days->furthest_ms;
     }
 }
 
@@ -74,9 +74,9 @@ void days_begin(struct days *days, struct world *world, const struct plan *plan)
 {
     *days = (struct days){.world = world, .plan = plan, .prng = {plan->seed ^ 0xda45ull}};
     const bool are_set = plan->ends != 0 && prng_below(&days->prng, 4) != 0;
-    const uint64_t heartbeat_ns = plan->world.heartbeat_ns != 0 ? plan->world.heartbeat_ns : MS_NS;
-    days->every_ns = (50 + prng_below(&days->prng, 500)) * heartbeat_ns;
+    days->every_ns = (50 + prng_below(&days->prng, 500)) * plan_beat_ns(plan);
     days->next_ns = are_set ? world_now_ns(world) + days->every_ns : UINT64_MAX;
+    days->is_steady = plan->clock_every_ns == 0;
     days->common_ms[days->commons++] = are_set && plan->seed % 2 == 0 ? draw_error_ms(days) : 0;
     if (prng_below(&days->prng, 2) == 0)
         draw_wrong(days);
@@ -243,6 +243,9 @@ void days_follow(struct days *days, unsigned id)
         snprintf(days->broken, sizeof days->broken,
             "the cluster's time of day is %lld ms ahead, which no majority of clocks ever was",
             (long long)ahead_ms);
+    if (ahead_ms + SPREAD_MS > days->furthest_ms)
+        days->furthest_ms = ahead_ms + SPREAD_MS;
+    days->is_steady &= llabs(ahead_ms) <= STEADY_MS;
     days->offset_ms = m->state.day_offset_ms;
     days->had_day = llabs(ahead_ms - common_ms(days)) < NEAR_MS;
     days->seen_ns = now_ns;

@@ -33,7 +33,8 @@ struct days {
     unsigned formers;
     int64_t common_ms[DAYS_KEPT]; /* how far the other clocks were ahead, the present value last */
     unsigned commons;
-    int64_t furthest_ms; /* the most that any clock was ahead so far; at least 0 */
+    int64_t furthest_ms; /* the most that the cluster's time of day was ahead so far; at least 0 */
+    bool is_steady;      /* it has always been right, so no expiry has moved */
 
     /* as the last settled leader had it */
     uint64_t seen_ns;

@@ -7,8 +7,8 @@
 #include "engine/node/internal.h"
 #include "tests/harness/excuses.h"
 #include "tests/harness/tamper.h"
+#include "tests/sim/run_internal.h"
 
-#define MS          1000000ull
 #define PATIENCE_NS (30000 * MS)
 
 void sim_digests_draw(struct plan *plan, bool always)
@@ -16,7 +16,8 @@ void sim_digests_draw(struct plan *plan, bool always)
     struct prng prng = {plan->seed ^ 0xd16e41ull};
     const bool compares = prng_below(&prng, 4) == 0;
     if (compares || always)
-        plan->world.compare_ns = (20 + prng_below(&prng, 400)) * MS;
+        plan->world.compare_ns =
+            (20 + prng_below(&prng, 400)) * (plan->kind == PLAN_VARIED ? MS : plan_beat_ns(plan));
 }
 
 static void fail(struct sim_digests *digests, const char *what, uint32_t place, unsigned id)
@@ -53,6 +54,7 @@ struct damage {
     uint64_t serial;   /* of the key */
     uint8_t right;     /* the first byte of its value */
     bool was_reported; /* a replica has said that it differs */
+    bool has_majority; /* no replica has been copied since all were found equal */
     unsigned nodes;
     uint64_t epoch; /* of the chain, when it was last searched for copies */
 };
@@ -67,8 +69,9 @@ static bool is_damaged(struct world *world, struct damage *damage, unsigned id)
 
 /* No majority counts in a chain that changed since its last comparison. Then the operator chooses a
  * replica, which the leader's next round trusts. */
-static void trust_if_undecided(struct world *world, const struct sim_digests *digests)
+static void trust_if_undecided(struct world *world, const struct damage *damage)
 {
+    struct sim_digests *digests = damage->digests;
     const unsigned leader = world_leader(world);
     if (leader == 0)
         return;
@@ -76,6 +79,8 @@ static void trust_if_undecided(struct world *world, const struct sim_digests *di
         &world_node(world, leader)->control->membership->digests.chain[digests->place];
     if (chain->outcome != DIGEST_UNDECIDED)
         return;
+    if (damage->has_majority && digests->wrong == 1u << digests->victim)
+        fail(digests, "this leader found no majority, after mere hiccups", digests->place, leader);
     for (unsigned i = world_ring(world)->chain_length[digests->place]; i-- > 0;) {
         const unsigned id = tamper_member(world, digests->place, i);
         if ((digests->wrong >> id & 1) == 0)
@@ -102,7 +107,7 @@ static void follow_damage(struct world *world, struct damage *damage)
             EXCUSED(damage_copied, is_damaged(world, damage, id)))
             digests->wrong |= 1u << id;
     damage->epoch = epoch;
-    trust_if_undecided(world, digests);
+    trust_if_undecided(world, damage);
 }
 
 /* The key may also be gone: the operator can lower the memory of a bucket that evicts. */
@@ -200,13 +205,19 @@ static bool no_join_is_due(struct world *world, void *context)
     return leader_plan_is_done(world_node(world, leader)->control->membership);
 }
 
-bool sim_digests_damage(struct sim_digests *digests, struct world *world, const struct plan *plan)
+bool sim_digests_damage(struct run *run)
 {
+    struct sim_digests *digests = &run->digests;
+    struct world *world = run->world;
+    const struct plan *plan = &run->plan;
     struct prng prng = {plan->seed ^ 0xda3a6eull};
     struct damage damage = {.digests = digests, .nodes = plan->world.nodes};
     if (plan->world.compare_ns == 0 || !world_whole(world) ||
         !world_run_until(world, no_join_is_due, NULL, 5000 * MS))
         return false;
+    damage.has_majority = plan_shows(plan, KNOWN_forgotten_majority);
+    if (damage.has_majority) /* until all chains have been found equal */
+        world_run(world, 2 * plan->world.compare_ns + 5 * S);
     /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */
     if (world_lacks_memory(world) || !damage_begin(world, &damage, &prng))
         return false;
@@ -214,6 +225,12 @@ bool sim_digests_damage(struct sim_digests *digests, struct world *world, const 
     const bool is_needed = class->min_members >= world_ring(world)->chain_length[digests->place];
     if (class->durability == RING_DURABILITY_DISK && prng_below(&prng, 2) == 0)
         (void)tamper_snapshots(world, digests->victim, 0); /* the disk gets the wrong bit, too */
+    /* No client calls now, so a hiccup may go unnoticed. This is what one does under load. */
+    if (plan->hiccup_every_ns != 0 && prng_below(&prng, 2) == 0)
+        HAPPENED(accusation,
+            world_accuse(world, tamper_member(world, digests->place, prng_below(&prng, 3))));
+    const uint64_t hiccups = run->hiccups.count;
+    hiccups_start(&run->hiccups);
     if (!world_run_until(world, is_found, &damage, 2 * PATIENCE_NS)) /* two rounds */
         fail(digests, "a changed bit was not found", digests->place, digests->victim);
     const unsigned crashes = is_needed ? digests->victim : draw_crash(world, digests, &prng);
@@ -231,6 +248,7 @@ bool sim_digests_damage(struct sim_digests *digests, struct world *world, const 
     for (unsigned id = 1; id <= plan->world.nodes; id++)
         if (is_damaged(world, &damage, id))
             fail(digests, "it has a copy of a replica that differed", digests->place, id);
+    HAPPENED(hiccup_in_repair, run->hiccups.count - hiccups);
     digests->repaired = digests->broken == NULL;
     return true;
 }

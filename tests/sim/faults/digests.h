@@ -9,6 +9,8 @@
 
 #include "tests/sim/faults/plan.h"
 
+struct run;
+
 struct sim_digests {
     const char *broken; /* what did not hold; NULL: all did */
     char why[200];
@@ -29,8 +31,8 @@ void sim_digests_follow(struct sim_digests *digests, struct world *world, unsign
 /*
  * Changes a bit in a replica, if the world compares and has a chain with a majority and a key. Runs
  * the world until the replica is repaired, perhaps through a crash. Call when all chains are whole
- * and no client calls. False if nothing was changed.
+ * and no client calls. It turns hiccups on. False if nothing was changed.
  */
-bool sim_digests_damage(struct sim_digests *digests, struct world *world, const struct plan *plan);
+bool sim_digests_damage(struct run *run);
 
 #endif

@@ -46,7 +46,7 @@ static const struct membership *control_of(struct world *world, unsigned id)
 
 static uint64_t heartbeats(const struct run *run, uint64_t count)
 {
-    return count * (run->plan.world.heartbeat_ns != 0 ? run->plan.world.heartbeat_ns : MS);
+    return count * plan_heartbeat_ns(&run->plan);
 }
 
 static uint32_t draw(struct run *run, uint32_t limit)
@@ -375,7 +375,7 @@ void disaster_strike(struct run *run)
     *disaster = (struct disaster){.prng = {run->plan.seed ^ 0xd15a57e2ull}, .alone_ns = UINT64_MAX};
     upgrades_stop(run->upgrades);
     weather_clear(run->weather);
-    service_note_outage(run->service);
+    progress_suspend(run->progress);
     world_faults(
         run->world, config->loss, config->duplication, config->corruption, config->jitter_ns);
     for (unsigned i = 0; i < LOOKS && (disaster->lost = draw_lost(run)) == 0; i++)

@@ -11,7 +11,6 @@
 #define US               1000ull
 #define DELAY_US         300u
 #define JITTER_US        2000u
-#define BATCH_BYTES      16384u /* of a usual sync */
 #define BUSY_CALLS_PER_S 2000u
 #define STRAGGLE_NS      (20 * MS)
 #define FAILURES_MAX     4000u       /* of 65536 requests */
@@ -36,35 +35,19 @@ static struct disk_sim_faults draw_disk(const struct plan *plan, unsigned id)
     return faults;
 }
 
-void disks_set(struct disks *disks, bool is_storm)
+void disks_set(struct disks *disks, enum disks_mood mood)
 {
     const struct plan *plan = &disks->run->plan;
     for (unsigned id = 1; plan_is_on_disk(plan) && id <= plan->world.nodes; id++) {
         struct torc_disk *disk = world_disk(disks->run->world, id);
         struct disk_sim_faults faults = draw_disk(plan, id);
-        if (is_storm && plan->disks_fail)
+        if (mood == DISKS_IN_STORM && plan->disks_fail)
             faults.failure = prng_below(disks->prng, FAILURES_MAX);
-        if (!is_storm && plan->world.max_lag_ns != 0) /* so late a sync makes its member lag */
+        if (mood == DISKS_STEADY && plan->world.max_lag_ns != 0)
             faults.straggle = 0;
         disk_sim_mend(disk, faults.delay_ns);
         disk_sim_faults(disk, &faults);
     }
-}
-
-uint64_t disks_sync_ns(const struct plan *plan)
-{
-    uint64_t longest_ns = plan->world.logs ? DELAY_US * US : 0;
-    for (unsigned id = 1; plan_is_on_disk(plan) && id <= plan->world.nodes; id++) {
-        const struct disk_sim_faults disk = draw_disk(plan, id);
-        const uint64_t ns = disk.delay_ns + disk.jitter_ns + BATCH_BYTES * S / disk.rate;
-        longest_ns = ns > longest_ns ? ns : longest_ns;
-    }
-    return longest_ns;
-}
-
-uint64_t disks_straggle_ns(const struct plan *plan)
-{
-    return plan_is_on_disk(plan) ? 2 * STRAGGLE_NS : 0;
 }
 
 static bool ails_pick(
@@ -186,7 +169,7 @@ void disks_fill_one(struct disks *disks)
     disks->full = id;
     const uint64_t for_ns = (1 + prng_below(prng, 500)) * MS;
     disks->full_ns = world_now_ns(world) + for_ns;
-    service_note_fault(disks->run->service, (struct fault){FAULT_UNLISTED, id, .for_ns = for_ns});
+    progress_note_fault(disks->run->progress, (struct fault){FAULT_UNLISTED, id, .for_ns = for_ns});
     world_disk_holds(world, id, disk_sim_bytes(world_disk(world, id)) + left);
     run_tell(disks->run, "node %u has no space for a while", id);
 }

@@ -18,12 +18,14 @@ struct disks {
     uint64_t full_ns; /* until then; 0: all have space */
 };
 
-/* Gives each disk its speed. In a storm, requests also fail if the plan says so. */
-void disks_set(struct disks *disks, bool is_storm);
-/* The longest that a healthy disk takes for a usual sync, and what its rare slow ones may add to a
- * call. */
-uint64_t disks_sync_ns(const struct plan *plan);
-uint64_t disks_straggle_ns(const struct plan *plan);
+enum disks_mood {
+    DISKS_STEADY,   /* no sync is so late that its member lags */
+    DISKS_STRAGGLE, /* some disks have a late sync now and then */
+    DISKS_IN_STORM, /* requests also fail, if the plan says so */
+};
+
+/* Gives each disk its speed. */
+void disks_set(struct disks *disks, enum disks_mood mood);
 
 /* These four need nodes that are down. The first damages a log of its data somewhere. */
 void disks_damage_log(struct disks *disks, unsigned id);

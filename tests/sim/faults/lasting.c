@@ -6,16 +6,18 @@
 #include "tests/harness/cuts.h"
 #include "tests/sim/run_internal.h"
 
-#define BACKLOG_NS                                                                                 \
-    (400 * MS) /* for calls that had to wait: twice the longest timeout of a link                  \
-                */
-#define JUDGED_NS (700 * MS)
+#define BACKLOG_NS (400 * MS) /* twice the longest timeout of a link */
+#define REST_NS    (1100 * MS)
 
 void lasting_draw(struct plan *plan, bool is_forced)
 {
     struct prng prng = {plan->seed ^ 0x1a571a9ull};
     struct world_config *world = &plan->world;
     const bool is_drawn = prng_below(&prng, 2) == 0;
+    if (plan->kind != PLAN_VARIED) { /* it takes long to settle with these timers */
+        plan->lasting_cuts = (is_drawn && prng_below(&prng, 2) == 0) || is_forced;
+        return;
+    }
     plan->lasting_cuts = (is_drawn || is_forced) && world->heartbeat_ns == 0 && world->nodes > 1;
     if (!plan->lasting_cuts)
         return;
@@ -67,13 +69,15 @@ static bool has_cluster_time(struct world *world, void *context)
 
 bool lasting_strike(struct run *run)
 {
-    struct cuts cuts = {.world = run->world, .rest_ns = BACKLOG_NS + JUDGED_NS};
+    struct cuts cuts = {
+        .world = run->world, .rest_ns = later_of(REST_NS, 2 * plan_data_away_ns(&run->plan))};
     if (!run->plan.lasting_cuts || !run->result.passed || !world_whole(run->world))
         return false;
     run->plan.lasting_cuts = false; /* a restore heals the run once more */
     if (!world_run_until(run->world, has_cluster_time, NULL, 10 * S))
         run_fail(run, "liveness", "the cluster has no time although everything healed");
-    service_note_outage(run->service);
+    progress_suspend(run->progress);
+    hiccups_stop(&run->hiccups); /* the chains must stop changing */
     HAPPENED(lasting_cut, 1);
     transfer_rules_note_cuts(run->transfers, UINT64_MAX);
     draw_cuts(run, &cuts);
@@ -83,8 +87,8 @@ bool lasting_strike(struct run *run)
     if (broken != NULL)
         run_fail(run, "progress", broken);
     if (broken == NULL && cuts.is_served)
-        service_note_bypassed(run->service, cuts.settled_ns + BACKLOG_NS);
-    service_note_outage(run->service); /* the cluster rearranges itself once more */
+        progress_demand(run->progress, PROBE_WRITES);
+    hiccups_start(&run->hiccups);
     cuts_end(&cuts);
     transfer_rules_note_cuts(run->transfers, world_now_ns(run->world) + BACKLOG_NS);
     return true;

@@ -11,6 +11,7 @@
 #include "tests/sim/faults/digests.h"
 #include "tests/sim/faults/disaster.h"
 #include "tests/sim/faults/lasting.h"
+#include "tests/sim/faults/scenes.h"
 #include "tests/sim/faults/weather.h"
 #include "tests/sim/operators/buckets.h"
 #include "tests/sim/operators/divides.h"
@@ -192,9 +193,9 @@ static void draw_paths(struct plan *plan)
     struct prng prng = {plan->seed ^ 0x9a74};
     if (prng_below(&prng, 5) == 0)
         plan->world.client_mtu = draw(&prng, WIRE_MTU_MIN, WIRE_MTU_FULL);
-    if (prng_below(&prng, 5) == 0)
+    if (prng_below(&prng, 5) == 0 && plan->kind == PLAN_VARIED) /* one is for the old probe */
         plan->world.sessions = plan->world.class.sessions =
-            (uint16_t)(plan->clients + draw(&prng, 0, 2));
+            (uint16_t)(plan->clients + 1 + draw(&prng, 0, 2));
     if (prng_below(&prng, 8) == 0 && !plan->careful)
         plan->world.trains = draw(&prng, 1, 300);
 }
@@ -217,10 +218,10 @@ static void draw_rough(struct prng *prng, struct plan *plan, const struct plan_o
         draw_haunted(prng, plan);
 }
 
-/* Two worlds in ten; and all of one or two nodes. */
+/* Two varied worlds in ten; and all of one or two nodes. */
 static bool is_rough(uint64_t seed, const struct plan_options *options)
 {
-    return !options->disk &&
+    return !options->disk && plan_kind_of(seed, options) == PLAN_VARIED &&
            (seed % 10 == 7 || seed % 10 == 8 || options->nodes == 1 || options->nodes == 2);
 }
 
@@ -228,12 +229,16 @@ static struct plan draw_all(uint64_t seed, const struct plan_options *options)
 {
     struct prng prng = {seed};
     struct plan plan = {.seed = seed, .world = {.seed = prng_next(&prng)}};
+    plan.kind = plan_kind_of(seed, options);
+    plan.known = options->known;
     plan.length_ns = options->minutes_ns > 0 ? options->minutes_ns : 60 * S;
     if (is_rough(seed, options)) {
         draw_rough(&prng, &plan, options);
         return plan;
     }
     plan_draw_live(&plan, options);
+    if (plan.kind != PLAN_VARIED)
+        plan_draw_shipped(&plan, options);
     return plan;
 }
 
@@ -261,7 +266,7 @@ static void draw_onlookers(struct plan *plan, const struct plan_options *options
         plan_for_scans(plan);
     if (!(plans || options->plans) || is_rough(plan->seed, options) || plan->sick_alone)
         return;
-    plan->planner_every_ns = draw(&prng, 2, 30) * plan_heartbeat_ns(plan);
+    plan->planner_every_ns = draw(&prng, 2, 30) * plan_beat_ns(plan);
     if (!plan->scans && prng_below(&prng, 2) == 0)
         plan_for_scans(plan); /* snapshots that take a while */
 }
@@ -329,7 +334,7 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
     const uint64_t longest_ns = 2 * world->heartbeat_ns < world->lease_ns / 10
                                     ? 2 * world->heartbeat_ns
                                     : world->lease_ns / 10;
-    if (!is_far || longest_ns < MS)
+    if (!is_far || longest_ns < MS || (plan->kind != PLAN_VARIED && !options->topology))
         return;
     world->far_ns =
         draw(&prng, 1, longest_ns < 100 * MS ? (uint32_t)(longest_ns / MS) : 100) * MS / 2;
@@ -360,7 +365,8 @@ static void draw_addresses(struct plan *plan, const struct plan_options *options
         world->moves = draw(&prng, 20, 100);
         world->ipv6 = prng_below(&prng, 3) == 0 && world->older == 0;
     }
-    if (!racks || options->nodes != 0 || is_rough(plan->seed, options) || plan->sick_alone)
+    if (!racks || plan->kind != PLAN_VARIED || options->nodes != 0 ||
+        is_rough(plan->seed, options) || plan->sick_alone)
         return;
     world->nodes = 6;
     world->racks = world->voters = 3;
@@ -408,25 +414,29 @@ static void draw_workloads(struct plan *plan, const struct plan_options *options
     plan->tables = options->tables || tables;
     plan->logs = prng_below(&prng, 10) == 0 || options->logs;
     plan->restores = options->restores;
+    if (plan->watches && plan->kind != PLAN_VARIED) /* so that watches resume among hiccups */
+        plan->crash_every_ns = draw(&prng, 1000, 4000) * MS;
     if (plan->restores) { /* these checks know only the crew's writes */
         plan->ends = 0;
         plan->scans = plan->watches = false;
     }
 }
 
-/* The package signs its packets, and so do two worlds of three. */
+/* The package signs its packets, and so do two varied worlds of three. */
 static void draw_protection(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x5169edull};
     plan->world.key_files = options->protect == PLAN_KEY_FILES;
     if (options->protect > 0)
         plan->world.protect = (uint32_t)options->protect;
-    else if (options->protect == 0 && prng_below(&prng, 3) != 0)
+    else if (options->protect < 0)
+        plan->world.protect = SEAL_NONE;
+    else if (prng_below(&prng, 3) != 0)
         plan->world.protect = SEAL_SIGN;
     /* --protect also fills the seals' tables. A full table locks new senders out for seconds, so
-     * not in runs that bound calls among crashing clients or during cuts. */
-    plan->world.has_many_senders =
-        options->protect == 0 || plan->crash_every_ns != 0 || plan->lasting_cuts;
+     * not with the shipped settings, among crashing clients or during cuts. */
+    plan->world.has_many_senders = options->protect == 0 || plan->kind != PLAN_VARIED ||
+                                   plan->crash_every_ns != 0 || plan->lasting_cuts;
 }
 
 /* Three of four worlds with three or more replicas have max_lag, as new clusters do, and one of
@@ -435,7 +445,13 @@ static void draw_lag(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x1a661a6ull};
     struct world_config *world = &plan->world;
-    const bool is_drawn = prng_below(&prng, 4) < (world->replicas >= 3 ? 3 : 1);
+    if (plan->kind != PLAN_VARIED && world->far_ns == 0) {
+        if (prng_below(&prng, 2) == 0 || options->lag)
+            plan->accuse_every_ns = draw(&prng, 5, 100) * plan_beat_ns(plan);
+        return;
+    }
+    const bool is_drawn =
+        plan->kind != PLAN_VARIED || prng_below(&prng, 4) < (world->replicas >= 3 ? 3 : 1);
     if (!is_drawn && !options->lag)
         return;
     const uint64_t long_ns = plan_lease_ns(plan) / draw(&prng, WIRE_MAX_LAG_PER_LEASE, 10);
@@ -446,7 +462,7 @@ static void draw_lag(struct plan *plan, const struct plan_options *options)
     if (prng_below(&prng, 8) == 0)
         world->distrusts_clock = draw(&prng, 1, (1u << world->nodes) - 1);
     if (!plan->sick_alone && (prng_below(&prng, 4) != 0 || options->lag))
-        plan->accuse_every_ns = draw(&prng, 5, 100) * plan_heartbeat_ns(plan);
+        plan->accuse_every_ns = draw(&prng, 5, 100) * plan_beat_ns(plan);
 }
 
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
@@ -454,6 +470,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     if (options->benchmark)
         return plan_benchmark(seed, options);
     struct plan plan = draw_all(seed, options);
+    const bool is_varied = plan.kind == PLAN_VARIED;
     draw_onlookers(&plan, options);
     draw_paths(&plan);
     draw_hardware(&plan, options);
@@ -462,15 +479,17 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
     draw_mtu(&plan);
-    settings_draw(&plan, options->settings, !is_rough(seed, options));
+    settings_draw(&plan, options->settings, is_varied && !is_rough(seed, options));
     /* fate.c cannot take back a division, as a forced election may. */
     const bool may_divide = !is_rough(seed, options) && !options->recover;
     divides_draw(&plan, options->divides && may_divide, may_divide);
     upgrades_draw(&plan, options->upgrades,
         !options->transactions && !options->tables && !options->logs && !options->losses);
     draw_addresses(&plan, options);
-    draw_witness(&plan);
-    draw_min_members(&plan);
+    if (is_varied) {
+        draw_witness(&plan);
+        draw_min_members(&plan);
+    }
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);
@@ -478,12 +497,14 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         crowds_draw_full(&plan, options);
     if (!is_rough(seed, options))
         copies_draw(&plan, options->losses);
-    draw_salvage(&plan);
+    if (is_varied)
+        draw_salvage(&plan);
     lasting_draw(&plan, options->cuts);
     draw_protection(&plan, options);
     draw_lag(&plan, options);
+    scenes_draw(&plan);
     weather_draw_storms(&plan);
-    if (plan.world.restart_wait_ns == 0) /* the seed drew neither the defaults nor another wait */
+    if (is_varied && plan.world.restart_wait_ns == 0) /* the seed has drawn no wait */
         plan.world.restart_wait_ns = WORLD_NO_RESTART_WAIT;
     return plan;
 }
@@ -556,7 +577,8 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->nat != 0 ? ", NAT" : "", w->moves != 0 ? ", new addresses" : "", w->ipv6 ? ", IPv6" : "",
         w->racks != 0 ? ", racks" : "");
     used = strlen(text);
-    snprintf(text + used, bytes - used, "%s%s%s", w->max_lag_ns != 0 ? ", max_lag" : "",
-        plan->accuse_every_ns != 0 ? ", accusations" : "",
+    snprintf(text + used, bytes - used, "%s%s%s%s",
+        plan->kind != PLAN_VARIED ? ", the shipped settings" : "",
+        w->max_lag_ns != 0 ? ", max_lag" : "", plan->accuse_every_ns != 0 ? ", accusations" : "",
         w->distrusts_clock != 0 ? ", reads without clocks" : "");
 }

@@ -6,6 +6,7 @@
 #define TESTS_SIM_FAULTS_PLAN_H
 
 #include "tests/harness/world.h"
+#include "tests/sim/faults/known.h"
 
 #define PLAN_BUCKETS 3u
 
@@ -21,8 +22,27 @@ struct plan_bucket {
     uint32_t evicts; /* blocks that a vnode may use before keys go; 0: writes are refused */
 };
 
+enum plan_kind {
+    PLAN_VARIED,  /* the seed draws the settings, with short timers */
+    PLAN_SHIPPED, /* those of world_shipped */
+    PLAN_PAIR,    /* those of world_shipped_pair */
+};
+
+/* scenes.h */
+enum plan_scene {
+    SCENE_NONE,
+    SCENE_FULL_LOGS,
+    SCENE_UNEVEN_POWER,
+    SCENE_OTHER_FILE,
+    SCENE_ONE_COPY,
+    SCENES
+};
+
 struct plan {
     uint64_t seed;
+    enum plan_kind kind;
+    enum plan_scene scene;
+    enum known_fault known; /* that the run is to show */
     struct world_config world;
     uint64_t length_ns;        /* of the run, before everything heals */
     uint64_t storm_ns, gap_ns; /* they alternate: weather.h */
@@ -47,6 +67,7 @@ struct plan {
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
     bool restores;     /* an operator restores a backup, and the run goes on */
+    bool backups;      /* one makes backups, even without restores or transactions */
     bool long_pieces;  /* its frozen scans ask for several reads at once */
     unsigned ends;     /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
@@ -58,6 +79,7 @@ struct plan {
     uint64_t cut_every_ns, cut_for_ns;
     uint64_t pause_every_ns, pause_for_ns;
     uint64_t stall_every_ns, stall_for_ns; /* control alone does nothing, workers go on */
+    uint64_t hiccup_every_ns;              /* also outside storms: hiccups.h */
     uint64_t clock_every_ns;
     uint64_t crash_every_ns; /* of a client */
     uint64_t down_for_ns;    /* how long a member that crashed stays away; mean */
@@ -95,7 +117,9 @@ struct plan {
 struct plan_options {
     unsigned nodes;
     uint64_t minutes_ns;
-    bool disk, memory; /* the durability with which the cluster begins */
+    enum known_fault known;
+    bool shipped, pair, varied; /* enum plan_kind */
+    bool disk, memory;          /* the durability with which the cluster begins */
     int protect;       /* enum seal_mode, PLAN_UNSIGNED, or PLAN_KEY_FILES that change; 0: drawn */
     bool scans;        /* a client more, which scans all the time */
     bool tables;       /* the clients also use a table */
@@ -140,6 +164,20 @@ static inline bool plan_is_on_disk(const struct plan *plan)
 uint64_t plan_heartbeat_ns(const struct plan *plan);
 uint64_t plan_lease_ns(const struct plan *plan);
 uint64_t plan_data_away_ns(const struct plan *plan);
+
+/* The unit in which the simulator spaces its own actions. It is at most a heartbeat. */
+uint64_t plan_beat_ns(const struct plan *plan);
+/* Where timers are long, workloads make their pauses so many times as long. */
+unsigned plan_leisure(const struct plan *plan);
+
+static inline bool plan_shows(const struct plan *plan, enum known_fault fault)
+{
+    return plan->known == fault;
+}
+
+enum plan_kind plan_kind_of(uint64_t seed, const struct plan_options *options);
+/* Gives a world of plan_draw_live the shipped settings. */
+void plan_draw_shipped(struct plan *plan, const struct plan_options *options);
 
 /* A world in which members crash and return, and chains change. */
 void plan_draw_live(struct plan *plan, const struct plan_options *options);

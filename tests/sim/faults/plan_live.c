@@ -209,7 +209,7 @@ static void draw_stranger(struct plan *plan)
  * waiting, also if all are for one key. */
 #define SICK_CALLS_MAX 500u
 
-/* Nothing but that: so each call's time is bounded, and how often a sick node gets its chains. */
+/* Nothing but that, so that there is a limit on how often a sick node gets its chains. */
 static void draw_sick_alone(struct prng *prng, struct plan *plan)
 {
     struct world_config *world = &plan->world;
@@ -248,7 +248,7 @@ static void draw_sick(struct plan *plan)
         plan->world.data_away_ns = draw(&prng, 80, 300) * MS;
     plan->hang_every_ns = draw(&prng, 50, 600) * MS;
     plan->hang_for_ns = draw(&prng, 50, 1000) * MS;
-    if (prng_below(&prng, 3) == 0)
+    if (prng_below(&prng, 3) == 0 && plan->kind == PLAN_VARIED)
         draw_sick_alone(&prng, plan);
     else if (prng_below(&prng, 2) == 0)
         plan->world.restart_wait_ns = draw(&prng, 10, 200) * MS;
@@ -310,19 +310,21 @@ static void draw_defaults(struct plan *plan)
     world->voter_away_ns = lease_ns * 5000 / 400;
 }
 
-/* Five of these worlds in eight begin on disk, which makes half of all. Their nodes crash together
- * more often, since that must lose nothing, and get more time to make their chains complete. */
+/* Five of these worlds in eight begin on disk, as all with the shipped settings do. Their nodes
+ * crash together more often, since that must lose nothing, and get more time to make their chains
+ * complete. */
 static void draw_disk(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0xd15cull};
-    const bool is_drawn = prng_below(&prng, 8) < 5;
+    const bool is_drawn = prng_below(&prng, 8) < 5 || plan->kind != PLAN_VARIED;
     if (options->memory || !(is_drawn || options->disk))
         return;
     plan->world.class.durability = RING_DURABILITY_DISK;
     plan->world.class.on_loss = RING_ON_LOSS_WAIT;
     if (plan->sick_alone)
         return;
-    plan->wipes = prng_below(&prng, 2) == 0 && plan->world.replicas > 1 ? 30 : 0;
+    const bool has_copies = plan->world.replicas > 1 || plan->kind != PLAN_VARIED;
+    plan->wipes = prng_below(&prng, 2) == 0 && has_copies ? 30 : 0;
     plan->ails = prng_below(&prng, 2) == 0;
     if (plan->careful)
         return;
@@ -353,7 +355,7 @@ void plan_draw_live(struct plan *plan, const struct plan_options *options)
         draw_churn(&prng, plan);
     else if (plan->seed % 5 == 3)
         draw_hot(&prng, plan);
-    else if (plan->seed % 20 == 1)
+    else if (plan->seed % 20 == 1 && plan->kind == PLAN_VARIED)
         draw_slow(&prng, plan);
     else if (plan->seed % 10 == 2)
         draw_large(&prng, plan);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "tests/harness/world_inside.h"
 #include "tests/sim/faults/plots.h"
@@ -12,12 +13,14 @@
 #define WEATHER_CUTS     4u
 #define WEATHER_QUIET_NS 200000000ull
 
-/* In heartbeats. */
+/* In beats (plan_beat_ns). */
 #define STORM_MAX       10000u
 #define STORM_EVERY     30u  /* with faults more often than this, nothing gets done */
 #define GAP_RECOVERY    400u /* what a gap has beyond its share, for the cluster to recover */
 #define GAP_REST        150u /* between two faults in a gap, at least */
 #define GAP_CRASH_EVERY 300u /* on average, at most */
+
+#define GAP_LOSS_MAX 3u /* of 1000 packets, in worlds with hiccups */
 
 enum weather_kind {
     WEATHER_CUT,
@@ -68,13 +71,15 @@ struct weather {
     struct weather_sick sick;
     bool is_storm;
     uint64_t change_ns; /* when the storm or the gap ends */
+    uint64_t rushed_ns; /* the time of the last fault for which the clients have rushed */
+    uint64_t held_ns;   /* nothing changes before, since a probe waits */
     uint64_t quiet_ns;  /* cuts and pauses are over then, and a while ago */
 };
 
 /* The mean time between two events in a storm. */
 static uint64_t in_storm(const struct plan *plan, uint64_t mean_ns)
 {
-    const uint64_t least_ns = STORM_EVERY * plan_heartbeat_ns(plan);
+    const uint64_t least_ns = STORM_EVERY * plan_beat_ns(plan);
     if (mean_ns <= least_ns)
         return mean_ns;
     return mean_ns / 2 > least_ns ? mean_ns / 2 : least_ns;
@@ -84,12 +89,13 @@ static uint64_t in_storm(const struct plan *plan, uint64_t mean_ns)
 void weather_draw_storms(struct plan *plan)
 {
     struct prng prng = {plan->seed ^ 0x5702a5ull};
-    const uint64_t heartbeat_ns = plan_heartbeat_ns(plan);
-    const uint64_t longest_ns = (STORM_MAX >> prng_below(&prng, 3)) * heartbeat_ns;
+    const uint64_t beat_ns = plan_beat_ns(plan);
+    const uint64_t most = plan->kind == PLAN_VARIED ? STORM_MAX : STORM_MAX / 3;
+    const uint64_t longest_ns = (most >> prng_below(&prng, 3)) * beat_ns;
     const uint64_t storms = 1 + plan->length_ns / 2 / longest_ns;
     plan->begins_with_storm = prng_below(&prng, 2) == 0;
     plan->storm_ns = 1 + plan->length_ns / 2 / storms;
-    plan->gap_ns = plan->storm_ns * 3 / 2 + GAP_RECOVERY * heartbeat_ns;
+    plan->gap_ns = plan->storm_ns * 3 / 2 + GAP_RECOVERY * beat_ns;
     plan->length_ns = storms * (plan->storm_ns + plan->gap_ns) - 1; /* no further one begins */
     if (!plan->drains) /* that operator is as fast as chains can follow */
         plan->operator_every_ns /= 2;
@@ -106,7 +112,7 @@ static uint64_t weather_mean(const struct plan *plan, enum weather_kind kind)
 static void weather_draw(struct weather *weather, enum weather_kind kind)
 {
     uint64_t mean = weather_mean(weather->plan, kind);
-    const uint64_t crash_ns = GAP_CRASH_EVERY * plan_heartbeat_ns(weather->plan);
+    const uint64_t crash_ns = GAP_CRASH_EVERY * plan_beat_ns(weather->plan);
     if (weather->is_storm && kind != WEATHER_LOOP && kind != WEATHER_CRASH)
         mean = in_storm(weather->plan, mean);
     else if (kind == WEATHER_CLOCK || kind == WEATHER_STALL || kind == WEATHER_ACCUSE)
@@ -134,9 +140,26 @@ static bool weather_loses(
     return (out || in) && bytes > severed->bytes;
 }
 
+/* The time of the next fault that is to meet calls in flight. */
+static uint64_t next_blow_ns(const struct weather *weather)
+{
+    return earlier(weather->at_ns[WEATHER_RESTART],
+        earlier(weather->at_ns[WEATHER_CUT], weather->at_ns[WEATHER_PAUSE]));
+}
+
+/* When the clients begin to rush for it; UINT64_MAX: they do not, or have begun. */
+static uint64_t next_rush_ns(const struct weather *weather)
+{
+    const uint64_t blow_ns = next_blow_ns(weather);
+    if (weather->plan->kind == PLAN_VARIED || blow_ns == UINT64_MAX ||
+        blow_ns == weather->rushed_ns)
+        return UINT64_MAX;
+    return blow_ns - CREW_RUSH_AHEAD_NS;
+}
+
 uint64_t weather_next_ns(const struct weather *weather)
 {
-    uint64_t next = weather->change_ns;
+    uint64_t next = earlier(weather->change_ns, next_rush_ns(weather));
     for (int kind = 0; kind < WEATHER_KINDS; kind++)
         if (weather->at_ns[kind] < next)
             next = weather->at_ns[kind];
@@ -151,7 +174,7 @@ uint64_t weather_next_ns(const struct weather *weather)
         next = weather->severed.until_ns;
     if (weather->sick.disk_ns != 0 && weather->sick.disk_ns < next)
         next = weather->sick.disk_ns;
-    return next;
+    return next > weather->held_ns ? next : weather->held_ns;
 }
 
 static unsigned draw_node(struct weather *weather)
@@ -174,10 +197,10 @@ static uint64_t draw_length_ns(struct weather *weather, uint64_t mean_ns)
 
 static bool weather_allows(const struct weather *weather, struct fault fault)
 {
-    const struct service_check *service = weather->run->service;
+    const struct progress_check *progress = weather->run->progress;
     return weather->is_storm ||
-           (service_has_rested(service, GAP_REST * plan_heartbeat_ns(weather->plan)) &&
-               service_tolerates(service, fault));
+           (progress_has_rested(progress, GAP_REST * plan_beat_ns(weather->plan)) &&
+               progress_tolerates(progress, fault));
 }
 
 /* Announces a fault that is no crash. False: it must not strike now. */
@@ -187,7 +210,7 @@ static bool weather_admit(struct weather *weather, struct fault fault)
         return false;
     const uint64_t quiet_ns = world_now_ns(weather->world) + fault.for_ns + WEATHER_QUIET_NS;
     weather->quiet_ns = quiet_ns > weather->quiet_ns ? quiet_ns : weather->quiet_ns;
-    service_note_fault(weather->run->service, fault);
+    progress_note_fault(weather->run->progress, fault);
     return true;
 }
 
@@ -445,8 +468,8 @@ static void weather_accuse(struct weather *weather)
     const bool stalls = prng_below(&weather->prng, 4) != 0 && id != world_leader(weather->world);
     if (!world_control_runs(weather->world, id) || !world_accuse(weather->world, id)) {
         /* The first moment at which the rules allow it is the most dangerous one. */
-        weather->at_ns[WEATHER_ACCUSE] = world_now_ns(weather->world) +
-                                         draw_length_ns(weather, plan_heartbeat_ns(weather->plan));
+        weather->at_ns[WEATHER_ACCUSE] =
+            world_now_ns(weather->world) + draw_length_ns(weather, plan_beat_ns(weather->plan));
         return;
     }
     (void)weather_admit(weather, (struct fault){FAULT_UNLISTED, id, .for_ns = ns});
@@ -454,6 +477,7 @@ static void weather_accuse(struct weather *weather)
         stalls ? (unsigned long long)ns / 1000 : 0);
     if (stalls)
         world_stall(weather->world, id, ns);
+    crew_rush(weather->run->crew);
     HAPPENED(accusation, 1);
 }
 
@@ -464,15 +488,6 @@ const char *weather_broken(const struct weather *weather)
 
 /* ---- storms and gaps ---- */
 
-/* True if a storm has faults all the time, beside those that strike one by one. */
-static bool has_steady_faults(const struct plan *plan)
-{
-    const struct world_config *net = &plan->world;
-    const bool loses_packets = net->loss + net->corruption + net->trains + net->port_mbit != 0;
-    const bool delays_packets = net->straggle + net->jitter_ns != 0;
-    return loses_packets || delays_packets || plan->disks_fail || plan->operator_every_ns != 0;
-}
-
 static void weather_end_faults(struct weather *weather)
 {
     struct run *run = weather->run;
@@ -482,7 +497,7 @@ static void weather_end_faults(struct weather *weather)
     weather->plot.kind = PLOT_NONE;
     weather_sick_end(&weather->sick, run, true);
     disks_free_space(&weather->disks, true);
-    disks_set(&weather->disks, false);
+    disks_set(&weather->disks, DISKS_STEADY);
     crashes_end(&weather->crashes);
     world_heal(run->world);
     world_faults(run->world, 0, 0, 0, 0);
@@ -493,10 +508,10 @@ static void weather_end_faults(struct weather *weather)
     const uint64_t now_ns = world_now_ns(run->world);
     if (weather->quiet_ns > now_ns + WEATHER_QUIET_NS)
         weather->quiet_ns = now_ns + WEATHER_QUIET_NS;
-    service_note_healed(run->service);
+    progress_note_healed(run->progress);
     if (weather->sick.rest_ns > now_ns) /* a slow sync may still be under way */
-        service_note_fault(run->service, (struct fault){FAULT_OF_DISK, weather->sick.disk,
-                                             .for_ns = weather->sick.rest_ns - now_ns});
+        progress_note_fault(run->progress, (struct fault){FAULT_OF_DISK, weather->sick.disk,
+                                               .for_ns = weather->sick.rest_ns - now_ns});
 }
 
 static void weather_change(struct weather *weather, bool is_storm)
@@ -509,11 +524,14 @@ static void weather_change(struct weather *weather, bool is_storm)
     if (is_storm) {
         const struct net_sim_faults faults = world_net_faults(&plan->world);
         net_sim_faults(world_net(run->world), &faults);
-        disks_set(&weather->disks, true);
-        if (has_steady_faults(plan))
-            service_note_outage(run->service);
+        disks_set(&weather->disks, DISKS_IN_STORM);
+        progress_suspend(run->progress);
     } else {
         weather_end_faults(weather);
+    }
+    if (!is_storm && plan->hiccup_every_ns != 0) {
+        disks_set(&weather->disks, DISKS_STRAGGLE);
+        world_faults(run->world, (unsigned)earlier(plan->world.loss, GAP_LOSS_MAX), 0, 0, 0);
     }
     admin_rest(run->admin, !is_storm);
     for (int kind = 0; kind < WEATHER_KINDS; kind++)
@@ -549,6 +567,14 @@ void weather_turn(struct weather *weather)
         weather_crash, weather_restart, weather_sever, weather_stall, weather_hang, weather_loop,
         weather_accuse};
     uint64_t now_ns = world_now_ns(weather->world);
+    if (progress_is_awaited(weather->run->progress)) {
+        weather->held_ns = now_ns + plan_beat_ns(weather->plan);
+        return;
+    }
+    if (now_ns >= next_rush_ns(weather)) {
+        weather->rushed_ns = next_blow_ns(weather);
+        crew_rush(weather->run->crew);
+    }
     if (now_ns >= weather->change_ns)
         weather_change(weather, !weather->is_storm);
     weather_end_cuts(weather);

@@ -5,7 +5,7 @@
  * Storms alternate with quiet gaps. In a storm, all faults of the plan strike at any time, the
  * network loses packets, and operators give their commands. When it ends, everything is repaired.
  * In the gap, a fault strikes only alone, and only if the manual promises that it costs no more
- * than a pause. So every run has calls whose time is bounded (checks/service.h).
+ * than a pause. So in every run, the cluster has to make progress (checks/progress.h).
  */
 #ifndef TESTS_SIM_FAULTS_WEATHER_H
 #define TESTS_SIM_FAULTS_WEATHER_H

@@ -7,7 +7,7 @@
 /* With lives of at most three times restart_wait_ns: the first life may have been a long one, a new
  * leader forgets what another one knew, and then the wait is soon longer than a life. */
 #define SICK_SERVES_MAX 5u
-/* For calls that queued behind one sick disk to end: the bound on calls is for one fault. */
+/* For calls that queued behind one sick disk to end. */
 #define SICK_BACKLOG_NS (100 * MS)
 
 void weather_sick_disk(
@@ -19,7 +19,8 @@ void weather_sick_disk(
         return;
     run_tell(run, "the disk of node %u %s for %llu us", id, more_ns == 0 ? "hangs" : "is slow",
         (unsigned long long)for_ns / 1000);
-    service_note_fault(run->service, (struct fault){FAULT_OF_DISK, id, .for_ns = for_ns + more_ns});
+    progress_note_fault(
+        run->progress, (struct fault){FAULT_OF_DISK, id, .for_ns = for_ns + more_ns});
     HAPPENED(slow_disk, 1);
     sick->more_ns = more_ns;
     sick->disk = id;
@@ -53,7 +54,7 @@ void weather_sick_loop(struct weather_sick *sick, struct run *run, struct prng *
     struct world *world = run->world;
     const struct plan *plan = &run->plan;
     if (sick->loops == 0) {
-        if (!world_whole(world) || !service_has_rested(run->service, 0))
+        if (!world_whole(world) || !progress_has_rested(run->progress, 0))
             return;
         sick->loops = 1 + prng_below(prng, plan->world.nodes);
     }
@@ -61,7 +62,7 @@ void weather_sick_loop(struct weather_sick *sick, struct run *run, struct prng *
         world_start(world, sick->loops);
     } else {
         sick->served += is_full_member(world, sick->loops);
-        service_note_fault(run->service,
+        progress_note_fault(run->progress,
             (struct fault){FAULT_OF_NODE, sick->loops, .for_ns = 2 * plan->loop_every_ns});
         HAPPENED(crash, 1);
         world_kill(world, sick->loops);

@@ -23,14 +23,11 @@ enum history_kind { HISTORY_PUT, HISTORY_DELETE, HISTORY_CAS, HISTORY_GET };
 struct history_op {
     uint64_t start_ns; /* world time at which it was submitted */
     uint64_t end_ns;   /* and ended */
-    uint64_t held_ns;  /* a scan: when it last asked again after HELD; 0: never */
-    uint64_t full_ns;  /* a write: when its session last found no room; 0: never */
     uint64_t value;    /* put, cas: written; get: found (HISTORY_NOTHING: not found) */
     uint64_t version;  /* the answer's: put, cas, get done; cas mismatch: the one found; 0: none */
     uint64_t expected; /* cas: the version it asked for; 0: no such key. delete: likewise; 0: any */
     uint32_t key;
     uint16_t client;
-    uint16_t queued;  /* calls of all clients that were under way when it was submitted */
     uint8_t kind;     /* enum history_kind */
     uint8_t outcome;  /* enum torc_outcome; 0: never ended */
     uint16_t status;  /* enum torc_status */
@@ -39,8 +36,6 @@ struct history_op {
     bool ends_by_day; /* which was given as a time of day */
     bool of_scan;     /* a get that stands for what a scan showed of the key */
     bool of_restore;  /* a put of a restore; its version is 0 if the key was evicted at once */
-    bool lacked_ring; /* its client had no ring yet when it was submitted */
-    bool met_busy;    /* its client was answered BUSY meanwhile */
     bool crowded; /* shortly before it ended, the head had no room for its client's session; or a
                      frozen scan, which may wait, too */
 };

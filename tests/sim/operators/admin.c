@@ -292,8 +292,8 @@ static bool word_max_lag(struct admin *admin, struct wire_admin *word)
 {
     const uint32_t setting[] = {WIRE_MAX_LAG_OFF, WIRE_MAX_LAG_AUTO,
         (uint32_t)(plan_lease_ns(admin->plan) / WIRE_MAX_LAG_PER_LEASE / 1000)};
-    if (admin->plan->accuse_every_ns == 0 || admin->plan->world.far_ns != 0 ||
-        prng_below(&admin->prng, 8) != 0)
+    if (admin->plan->kind != PLAN_VARIED || admin->plan->accuse_every_ns == 0 ||
+        admin->plan->world.far_ns != 0 || prng_below(&admin->prng, 8) != 0)
         return false;
     *word = (struct wire_admin){
         .verb = WIRE_VERB_MAX_LAG, .first = setting[prng_below(&admin->prng, 3)]};

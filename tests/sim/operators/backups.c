@@ -13,7 +13,6 @@
 #define BACKUPS     8u /* in a run, on average */
 #define TIMEOUT_NS  (300 * MS)
 #define PATIENCE_NS (20 * S)
-#define CLIENT_MAX  (WORLD_CLIENTS_MAX - 4) /* guests.c has the higher numbers */
 
 struct saved {
     struct program_backup file;
@@ -67,7 +66,7 @@ struct backups *backups_create(struct run *run)
 {
     const struct plan *plan = &run->plan;
     const unsigned number = plan->clients + (plan->scans ? 4 : 2);
-    if ((!plan->transactions && !plan->restores) || number > CLIENT_MAX)
+    if ((!plan->transactions && !plan->restores && !plan->backups) || number >= RUN_CLIENT_PROBES)
         return NULL;
     struct backups *backups = malloc(sizeof *backups);
     TORC_ASSERT(backups != NULL);
@@ -158,7 +157,12 @@ static bool add_increment(
 {
     backups->job.memory_bytes = prng_below(&backups->prng, 4) == 0 ? 16384 : 0;
     backups->increments.day_ahead_ms = &backups->run->days.furthest_ms;
+    backups->increments.is_time_steady = &backups->run->days.is_steady;
+    struct hiccups *hiccups = &backups->run->hiccups;
+    const uint64_t before = hiccups->count;
+    hiccups_hasten(hiccups);
     const bool is_written = increments_back_up(&backups->increments, client, &backups->job, file);
+    HAPPENED(hiccup_in_increment, backups->increments.files > 1 ? hiccups->count - before : 0);
     backups->job.memory_bytes = 0;
     if (*backups->increments.broken != 0)
         run_fail(backups->run, "backup", backups->increments.broken);
@@ -267,7 +271,7 @@ bool backups_restore(struct backups *backups)
     struct backup_reader reader;
     transactions_check(run->transactions, &run->disaster, NULL);
     run_story(run, "operator: a restore begins");
-    service_note_outage(run->service);
+    progress_suspend(run->progress);
     backups->restored_ns = world_now_ns(run->world);
     backups->job.options.timeout_ns = PATIENCE_NS;
     struct torc_client *client = program_open(&backups->program);

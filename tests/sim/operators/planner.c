@@ -202,19 +202,6 @@ static bool is_outgrown(const struct membership *leader)
            capacity->fits < quota_floor(capacity->fullest);
 }
 
-bool planner_left_too_few(const struct planner *planner)
-{
-    if (planner == NULL)
-        return false;
-    const struct state *state = fate_state(planner->fate);
-    unsigned members = 0;
-    for (uint16_t i = 0; i < state->slots; i++)
-        members +=
-            state->member[i].state != STATE_FREE &&
-            (state->member[i].flags & STATE_LEAVING) == 0; /* a member that leaves has no vote */
-    return members < 3;
-}
-
 void planner_look(struct planner *planner)
 {
     if (planner == NULL)

@@ -33,7 +33,4 @@ uint64_t planner_compared(const struct planner *planner);
 /* The first rule that was broken, as a sentence; NULL: none. */
 const char *planner_broken(const struct planner *planner);
 
-/* True if the cluster has fewer than three members: after one crash, it elects no leader. */
-bool planner_left_too_few(const struct planner *planner);
-
 #endif

@@ -41,7 +41,7 @@ struct upgrades {
 void upgrades_draw(struct plan *plan, bool always, bool may)
 {
     struct prng prng = {plan->seed ^ 0x1e7e1ull};
-    const bool is_drawn = prng_below(&prng, 4) == 0 && may;
+    const bool is_drawn = prng_below(&prng, 4) == 0 && may && plan->kind != PLAN_PAIR;
     if (!is_drawn && !always)
         return;
     /* The fewer nodes are older, the more often the level can rise before the run ends. */
@@ -50,6 +50,8 @@ void upgrades_draw(struct plan *plan, bool always, bool may)
     /* The last release is the most common one. */
     static const uint16_t levels[] = {0, 2, 3, 4, 5, 5};
     plan->world.older_level = levels[prng_below(&prng, sizeof levels / sizeof *levels)];
+    if (plan->kind != PLAN_VARIED) /* max_lag needs it */
+        plan->world.older_level = LEVEL_0_5;
 }
 
 /* ---- the judge ---- */

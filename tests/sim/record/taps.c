@@ -31,6 +31,7 @@ TAP(session_applied);
 TAP(vnode_request_defer);
 TAP(kv_remove_key);
 TAP(raft_step);
+TAP(vnode_read);
 
 static struct {
     struct run *run;
@@ -41,6 +42,11 @@ static struct {
 void taps_connect(struct run *run)
 {
     taps.run = run;
+}
+
+static const struct worker *worker_of(const struct vnode_set *set)
+{
+    return (const void *)((const char *)set - offsetof(struct worker, vnodes));
 }
 
 /* ---- entries ---- */
@@ -90,8 +96,7 @@ void tap_machine_apply_burst(struct vnode_set *set)
         real_machine_apply_burst(set);
         return;
     }
-    const struct worker *worker =
-        (const void *)((const char *)set - offsetof(struct worker, vnodes));
+    const struct worker *worker = worker_of(set);
     TORC_ASSERT(taps.burst == NULL);
     for (uint32_t i = 0; i < set->burst.entries; i++)
         describe(&taps.entry[i], set, i);
@@ -173,6 +178,20 @@ void tap_kv_remove_key(struct kv_store *kv, uint32_t vnode, struct kv_bucket *ho
     if (taps.burst != NULL && cause == KV_EVICTED)
         note_eviction(vnode, kv_serial_version(sequence), kv_item_hash(kv, kv_slot_item(kv, slot)));
     real_kv_remove_key(kv, vnode, home, slot, sequence, cause);
+}
+
+/* ---- reads ---- */
+
+void tap_vnode_read(
+    struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
+{
+    const uint64_t answered = set->counters->reads_clean;
+    const struct wire_frame asked = *frame; /* a kept read gives up its place */
+    const unsigned id = worker_of(set)->self_id;
+    real_vnode_read(set, frame, client);
+    if (taps.run != NULL && set->counters->reads_clean != answered &&
+        !disaster_ignores(&taps.run->disaster, id))
+        rules_check_read(taps.run->rules, id, set, &asked);
 }
 
 /* ---- Raft's commands ---- */

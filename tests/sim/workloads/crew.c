@@ -22,6 +22,14 @@
     100000000ull /* who gets his session later may have no time for an answer                      \
                   */
 
+#define CREW_RUSH_NS          30000000u /* until a member has been left behind, and a little longer */
+#define CREW_RUSH_CALLS_PER_S 1000u
+
+/* With the shipped settings, outages last for seconds, and each call that waits is repeated every
+ * millisecond. So the clients have only the calls of so short a time in flight, and a few more. */
+#define CREW_BACKLOG_MS  16u
+#define CREW_BACKLOG_MIN 3u
+
 #define CREW_WORKLOADS 4u
 #define CREW_EXPIRING  16u         /* keys of crew_put_expiring */
 #define CREW_RING_NS   10000000ull /* until a client looks whether its ring knows a bucket now */
@@ -30,7 +38,6 @@ struct call {
     struct load_call slot; /* first: the window returns its address */
     bool busy, final;      /* final: of crew_read_all */
     uint64_t deadline_ns;
-    uint64_t busy_before;   /* answers BUSY that its client had got when it began */
     uint32_t capacity;      /* bytes of slot.value */
     struct ring_name first; /* its key's partition when it began, if its client had a ring */
 };
@@ -70,6 +77,7 @@ struct crew {
     void *replacer;
     uint64_t values;  /* last number given to a value */
     uint32_t ends_ms; /* while not 0, each put gets this time to live: crew_put_expiring */
+    uint64_t flood_ns, flood_calls_per_s; /* until then, this rate replaces the plan's */
     unsigned pending, unread;
     uint32_t final_next;    /* keys of crew_read_all still to be begun: from here, */
     uint16_t final_buckets; /* in the first so many buckets, */
@@ -164,8 +172,8 @@ static void note_crowded(
     /* The calls that have waited for the session may take a round trip each. */
     const uint64_t round_trip_ns = 2 * (crew->plan->world.delay_ns + crew->plan->world.far_ns);
     const uint64_t needs_ns = CREW_SESSION_NS + round_trip_ns * CLIENT_SESSION_MAX;
-    op->full_ns = last_full_ns(call, core, place != RING_NO_PLACE ? place : 0);
-    op->crowded = op->full_ns != 0 && op->full_ns + needs_ns > world_now_ns(crew->world);
+    const uint64_t full_ns = last_full_ns(call, core, place != RING_NO_PLACE ? place : 0);
+    op->crowded = full_ns != 0 && full_ns + needs_ns > world_now_ns(crew->world);
 }
 
 static void call_done(void *context, const struct client_result *result)
@@ -195,7 +203,6 @@ static void call_done(void *context, const struct client_result *result)
         op->value = result->status == TORC_STATUS_OK
                         ? crew_value_number(crew, result->value, result->value_bytes)
                         : HISTORY_NOTHING;
-    op->met_busy = client->core->counters.busy != call->busy_before;
     note_crowded(call, client, op);
     if (result->version != 0)
         crew->key[op->key % crew->plan->keys].version = result->version;
@@ -253,9 +260,7 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
         .end_ns = HISTORY_NEVER,
         .key = key,
         .client = (uint16_t)client->number,
-        .queued = (uint16_t)crew->pending,
-        .kind = (uint8_t)kind,
-        .lacked_ring = client_core_ring(client->core) == NULL};
+        .kind = (uint8_t)kind};
     const uint32_t place = place_in(client->core->ring, crew, key);
     call->first = place != RING_NO_PLACE ? ring_name_of(client->core->ring, place)
                                          : (struct ring_name){.class = UINT16_MAX};
@@ -268,7 +273,6 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
     const uint64_t expiry = crew->plan->ends != 0 ? draw_expiry(crew, &op) : 0;
     call->deadline_ns = op.start_ns + crew->plan->deadline_ns;
     call->final = crew->finals;
-    call->busy_before = client->core->counters.busy;
     struct client_call request = {.key = crew->key[key].name,
         .key_bytes = crew->key[key].name_bytes,
         .value = call->slot.value,
@@ -305,10 +309,23 @@ static uint32_t draw_key(struct crew *crew)
     return prng_below(&crew->prng, hot ? crew->plan->hot_keys : crew->plan->keys);
 }
 
+static uint64_t present_calls_per_s(const struct crew *crew)
+{
+    return world_now_ns(crew->world) < crew->flood_ns ? crew->flood_calls_per_s
+                                                      : crew->plan->calls_per_s;
+}
+
+static bool may_call(const struct crew *crew)
+{
+    const uint64_t calls_per_s = present_calls_per_s(crew);
+    return crew->plan->kind == PLAN_VARIED || calls_per_s > CREW_RUSH_CALLS_PER_S ||
+           crew->pending < CREW_BACKLOG_MIN + calls_per_s * CREW_BACKLOG_MS / 1000;
+}
+
 /* Time to the next call: uniform around the mean, cheap, and never 0. */
 static uint64_t draw_interval_ns(struct crew *crew)
 {
-    uint64_t mean = 1000000000ull * crew->plan->clients / crew->plan->calls_per_s;
+    uint64_t mean = 1000000000ull * crew->plan->clients / present_calls_per_s(crew);
     return mean / 2 + 1 + prng_next(&crew->prng) % (mean + 1);
 }
 
@@ -341,7 +358,8 @@ static void crew_step(void *context, struct torc_burst *burst)
         return;
     while (!crew->stopped && client->next_ns <= burst->now_ns) {
         const enum history_kind kind = draw_kind(crew); /* C leaves the order of arguments open */
-        call_begin(client, draw_key(crew), kind);
+        if (may_call(crew))
+            call_begin(client, draw_key(crew), kind);
         client->next_ns += draw_interval_ns(crew);
     }
     const bool reads = crew->finals && client->number == 0;
@@ -450,6 +468,8 @@ struct crew *crew_create(struct world *world, const struct plan *plan, struct hi
         crew_new_client(crew, i);
     if (plan->world.protect != 0 || plan->world.key_files)
         crew->guests = guests_create(world, plan->world.nodes, plan->seed, crew_use_account, crew);
+    if (crew->guests != NULL)
+        guests_slow_down(crew->guests, plan_leisure(plan));
     return crew;
 }
 
@@ -484,6 +504,21 @@ void crew_wake(struct crew *crew)
         world_client(crew->world, i, crew_step, &crew->client[i]);
 }
 
+void crew_flood(struct crew *crew, uint64_t calls_per_s, uint64_t ns)
+{
+    crew->flood_ns = world_now_ns(crew->world) + ns;
+    crew->flood_calls_per_s = calls_per_s;
+    if (!crew->stopped)
+        crew_resume(crew);
+}
+
+void crew_rush(struct crew *crew)
+{
+    const unsigned calls_per_s = CREW_RUSH_CALLS_PER_S / (crew->plan->large != 0 ? 4 : 1);
+    if (crew->plan->kind != PLAN_VARIED && world_now_ns(crew->world) >= crew->flood_ns)
+        crew_flood(crew, calls_per_s, CREW_RUSH_NS);
+}
+
 void crew_stop(struct crew *crew)
 {
     crew->stopped = true;
@@ -502,23 +537,6 @@ unsigned crew_pending(const struct crew *crew)
 {
     bool more = crew->finals && crew->final_next < crew->plan->keys;
     return crew->pending + more;
-}
-
-uint64_t crew_oldest_call_ns(const struct crew *crew)
-{
-    uint64_t oldest_ns = UINT64_MAX;
-    for (unsigned i = 0; i < crew->plan->clients; i++) {
-        for (unsigned c = 0; c < CREW_CALLS; c++) {
-            const struct call *call = &crew->client[i].call[c];
-            if (!call->busy)
-                continue;
-            struct history_op op = crew->history->op[call->slot.record];
-            note_crowded(call, &crew->client[i], &op);
-            if (!op.crowded && op.start_ns < oldest_ns)
-                oldest_ns = op.start_ns;
-        }
-    }
-    return oldest_ns;
 }
 
 void crew_put_expiring(struct crew *crew, uint32_t ends_ms)

@@ -36,6 +36,13 @@ void crew_replace_clients(struct crew *crew, crew_replacer replaces, void *conte
 /* Gives each client a step soon. */
 void crew_wake(struct crew *crew);
 
+/* The clients call at this rate for so long, unless they are stopped. */
+void crew_flood(struct crew *crew, uint64_t calls_per_s, uint64_t ns);
+/* With the shipped settings, clients call seldom. This makes them busy for a moment, so that a
+ * fault meets calls in flight. Call it so long before the fault. */
+#define CREW_RUSH_AHEAD_NS 5000000u
+void crew_rush(struct crew *crew);
+
 /* No new calls, except those of workloads. */
 void crew_stop(struct crew *crew);
 void crew_resume(struct crew *crew);
@@ -45,8 +52,6 @@ uint64_t crew_value_number(struct crew *crew, const uint8_t *value, uint32_t byt
 
 /* Calls under way. */
 unsigned crew_pending(const struct crew *crew);
-/* When the oldest of them began that waits for no session; UINT64_MAX: there is none. */
-uint64_t crew_oldest_call_ns(const struct crew *crew);
 
 /* The name of key 0, 1, ...; NULL: there are no more. */
 const char *crew_key(const struct crew *crew, unsigned key);

@@ -34,7 +34,7 @@ static void draw_skew(struct prng *prng, struct plan *plan)
 void crowds_draw(struct plan *plan, const struct plan_options *options, enum crowds_world kind)
 {
     struct prng prng = {plan->seed ^ 0xc20d5ull}, skew = {plan->seed ^ 0x5ce3ull};
-    if (options->crowds || prng_below(&prng, 4) == 0)
+    if (options->crowds || (prng_below(&prng, 4) == 0 && plan->kind == PLAN_VARIED))
         draw_crowd(&prng, plan);
     if ((options->skew || prng_below(&skew, 4) == 0) && kind == CROWDS_LIVE && plan->large == 0)
         draw_skew(&skew, plan);

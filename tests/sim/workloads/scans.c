@@ -42,7 +42,6 @@ struct scans {
     unsigned number; /* of the client */
     bool stopped, asks;
     uint64_t next_ns, asked_ns;
-    uint64_t held_ns; /* the end of the last pause after HELD */
     uint16_t bucket;
     uint32_t range; /* RING_NO_RANGE: the scan has ended */
     struct scan_parts *parts;
@@ -150,7 +149,6 @@ static void note_missing(struct scans *scans, uint32_t next)
             .client = (uint16_t)scans->number,
             .start_ns = scans->asked_ns,
             .end_ns = world_now_ns(scans->world),
-            .held_ns = scans->held_ns,
             .outcome = TORC_DONE,
             .of_scan = true,
             .status = TORC_STATUS_NOT_FOUND};
@@ -290,7 +288,8 @@ static void take_frozen(struct scans *scans, const struct client_result *result)
 static uint64_t pause_ns(const struct scans *scans)
 {
     const uint64_t even_ns = scans->plan->length_ns / SCANS_PIECES;
-    return even_ns > SCANS_PAUSE_NS ? even_ns : SCANS_PAUSE_NS;
+    const uint64_t least_ns = (uint64_t)SCANS_PAUSE_NS * plan_leisure(scans->plan);
+    return even_ns > least_ns ? even_ns : least_ns;
 }
 
 /* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
@@ -360,15 +359,6 @@ static void ask(struct scans *scans)
     scans->asks = client_core_scan(scans->core, &call, range_to_ask(scans)) == 0;
 }
 
-static void note_held(struct scans *scans)
-{
-    for (uint32_t i = 0; i < scans->core->config.requests; i++) {
-        const struct client_request *request = &scans->core->requests[i];
-        if (request->state == CLIENT_DELAYED && request->hint == TORC_STATUS_HELD)
-            scans->held_ns = request->due_ns;
-    }
-}
-
 static void step(void *context, struct torc_burst *burst)
 {
     struct scans *scans = context;
@@ -376,7 +366,6 @@ static void step(void *context, struct torc_burst *burst)
     if (asks && burst->now_ns >= scans->next_ns)
         ask(scans);
     client_core_step(scans->core, burst);
-    note_held(scans);
     if (!scans->stopped && !scans->asks && scans->next_ns < burst->wake_ns)
         burst->wake_ns = scans->next_ns;
 }
@@ -432,11 +421,6 @@ void scans_stop(struct scans *scans)
 {
     if (scans != NULL)
         scans->stopped = true;
-}
-
-uint64_t scans_call_ns(const struct scans *scans)
-{
-    return scans != NULL && scans->asks ? scans->asked_ns : UINT64_MAX;
 }
 
 uint64_t scans_moments(const struct scans *scans)

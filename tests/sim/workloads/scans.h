@@ -20,8 +20,6 @@ struct scans *scans_create(
 void scans_destroy(struct scans *scans);
 void scans_stop(struct scans *scans);
 
-/* When the call began that is under way; UINT64_MAX if there is none, or `scans` is NULL. */
-uint64_t scans_call_ns(const struct scans *scans);
 /* Partitions that frozen scans read whole. */
 uint64_t scans_moments(const struct scans *scans);
 /* Pieces that were answered. */

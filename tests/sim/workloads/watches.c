@@ -51,6 +51,8 @@ struct watching {
     struct prng prng;
     uint64_t deadline_ns;
     unsigned users;
+    uint64_t leisure; /* plan_leisure */
+    bool forbids_gaps;
     struct user user[USERS];
     uint32_t unknown_pops;
     bool is_stopped, is_healed, is_drained;
@@ -134,6 +136,8 @@ static bool take_event(void *context, const struct torc_event *event)
     struct watching *all = user->all;
     struct token token;
     all->counts.gaps += event->kind == TORC_EVENT_GAP;
+    if (event->kind == TORC_EVENT_GAP && all->forbids_gaps && watches_changes(user))
+        snprintf(all->broken, sizeof all->broken, "a watch that resumes after hiccups gets a gap");
     if (event->kind == TORC_EVENT_GAP || (event->kind == TORC_EVENT_READY && user->since_ns == 0))
         user->since_ns = world_now_ns(all->world);
     if (event->kind != TORC_EVENT_PUT && event->kind != TORC_EVENT_MESSAGE)
@@ -161,7 +165,8 @@ static void drop_watch(struct user *user)
     }
     free(user->watch);
     user->watch = NULL;
-    user->watch_ns = world_now_ns(user->all->world) + prng_below(&user->all->prng, 100 * MS);
+    user->watch_ns = world_now_ns(user->all->world) +
+                     prng_below(&user->all->prng, 100 * MS) * user->all->leisure;
 }
 
 static uint64_t step_watch(struct user *user, struct client_core *core)
@@ -337,7 +342,8 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     if (all->is_stopped != all->is_healed || all->is_drained)
         return wake_ns;
     if (now_ns >= user->next_ns && !user->is_busy) {
-        user->next_ns = now_ns + 1 + prng_below(&all->prng, 4 * MS);
+        user->next_ns =
+            now_ns + 1 + prng_below(&all->prng, 4 * MS) * (all->is_healed ? 1 : all->leisure);
         all->may_lose |=
             ring != NULL && (ring->bucket[0].eviction != 0 || ring->bucket[0].ttl_ms != 0);
         if (ring != NULL && ring->level >= LEVEL_ACTIONS)
@@ -367,6 +373,7 @@ struct watching *watching_create(
     all->fate = fate;
     all->prng.state = plan->seed ^ 0x3a7c4e5ull;
     all->deadline_ns = plan->deadline_ns;
+    all->leisure = plan_leisure(plan);
     all->users = plan->clients < USERS ? plan->clients : USERS;
     for (unsigned i = 0; i < all->users; i++) {
         all->user[i].all = all;
@@ -381,6 +388,30 @@ void watching_destroy(struct watching *watching)
     for (unsigned i = 0; watching != NULL && i < watching->users; i++)
         free(watching->user[i].watch);
     free(watching);
+}
+
+bool watching_is_away(const struct watching *watching)
+{
+    for (unsigned i = 0; watching != NULL && i < watching->users; i++)
+        if (watching->user[i].watch == NULL && watching->user[i].cursor[0] != 0)
+            return true;
+    return false;
+}
+
+void watching_suspend(struct watching *watching)
+{
+    for (unsigned i = 0; i < watching->users; i++) {
+        crew_new_client(watching->crew, i);
+        watching->user[i].watch_ns = UINT64_MAX;
+    }
+}
+
+void watching_resume(struct watching *watching)
+{
+    watching->forbids_gaps = true;
+    for (unsigned i = 0; i < watching->users; i++)
+        watching->user[i].watch_ns = 0;
+    crew_wake(watching->crew);
 }
 
 /* ---- the end ---- */

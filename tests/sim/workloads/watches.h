@@ -23,10 +23,17 @@ struct watching_counts {
 struct watching *watching_create(
     struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate);
 
+/* Stops all watches. After watching_resume they go on from their cursors, and those that watch
+ * changes must get no gap. */
+void watching_suspend(struct watching *watching);
+void watching_resume(struct watching *watching);
+
 /* The following take NULL, and are called as those of tables.h. */
 void watching_destroy(struct watching *watching);
 void watching_stop(struct watching *watching);
 void watching_finish(struct watching *watching);
+/* True while a watch is stopped that will resume from its cursor. */
+bool watching_is_away(const struct watching *watching);
 const char *watching_broken(const struct watching *watching);
 struct watching_counts watching_counts(const struct watching *watching);
 

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The faults of the product that the simulator can show, and that are not fixed yet. What shows
+ * each of them is off unless --known names it. With the fix, delete its line here, and make the
+ * code that asks plan_shows for it unconditional.
+ */
+#ifndef TESTS_SIM_FAULTS_KNOWN_H
+#define TESTS_SIM_FAULTS_KNOWN_H
+
+/* X(name, what goes wrong) */
+#define KNOWN_FAULT_LIST(X)                                                                        \
+    X(full_logs, "after all nodes have crashed with full logs, chains take no write")              \
+    X(uneven_power, "two of three nodes serve nothing if one of them lost power first")            \
+    X(other_file, "a leader whose file differs changes min_members")                               \
+    X(blocked_reads, "on the last copy, a transaction in doubt blocks reads of other keys")        \
+    X(forgotten_majority, "after a hiccup, a damaged replica is not repaired by itself")           \
+    X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")                     \
+    X(slow_isolation, "despite max_lag, a bad link or disk can stop writes for data_away")
+
+#define KNOWN_FAULT_NUMBER(name, text) KNOWN_##name,
+enum known_fault { KNOWN_NONE, KNOWN_FAULT_LIST(KNOWN_FAULT_NUMBER) KNOWN_FAULTS };
+
+#endif

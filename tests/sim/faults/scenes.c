@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/sim/faults/scenes.h"
+
+#include "engine/replication/log.h"
+#include "tests/harness/world_inside.h"
+#include "tests/sim/run_internal.h"
+
+#define FLOOD_CALLS_PER_S 20000u
+#define WATCH_HICCUPS     12u
+#define ELECTIONS_MAX     6u
+
+static void plan_full_logs(struct plan *plan)
+{
+    plan->world.log_bytes = log_bytes_min();
+    plan->world.unequal = false;
+    plan->world.workers = 1;
+    plan->world.memory = 0;
+    plan->world.class.kv_blocks = 4096;
+    plan->clients = 8;
+    plan->keys = 200;
+    plan->hot_share = plan->tagged = plan->large = 0;
+    plan->reads = 10;
+    plan->value_bytes = 1200;
+}
+
+void scenes_draw(struct plan *plan)
+{
+    static const enum plan_scene scene_of[KNOWN_FAULTS] = {[KNOWN_full_logs] = SCENE_FULL_LOGS,
+        [KNOWN_uneven_power] = SCENE_UNEVEN_POWER,
+        [KNOWN_other_file] = SCENE_OTHER_FILE,
+        [KNOWN_blocked_reads] = SCENE_ONE_COPY};
+    struct prng prng = {plan->seed ^ 0x5ce9e5ull};
+    if (plan->kind == PLAN_VARIED || !plan_is_on_disk(plan) || plan->recovers || plan->settings)
+        return;
+    if (prng_below(&prng, 2) == 0)
+        plan->scene = (enum plan_scene)(1 + prng_below(&prng, SCENES - 1));
+    if (plan->known != KNOWN_NONE)
+        plan->scene = scene_of[plan->known];
+    if ((plan->scene == SCENE_FULL_LOGS && !plan_shows(plan, KNOWN_full_logs)) ||
+        (plan->scene == SCENE_OTHER_FILE && !plan_shows(plan, KNOWN_other_file)))
+        plan->scene = SCENE_NONE;
+    if (plan->scene == SCENE_FULL_LOGS)
+        plan_full_logs(plan);
+}
+
+static void crash(struct run *run, unsigned id)
+{
+    if (world_node(run->world, id) == NULL)
+        return;
+    run_tell(run, "node %u crashes", id);
+    world_kill(run->world, id);
+    HAPPENED(crash, 1);
+}
+
+static void start(struct run *run, unsigned id)
+{
+    if (world_node(run->world, id) != NULL)
+        return;
+    run_tell(run, "node %u returns", id);
+    world_start(run->world, id);
+}
+
+/* Returns a node that holds data, other than `except`. */
+static unsigned draw_data_node(const struct run *run, struct prng *prng, unsigned except)
+{
+    for (;;) {
+        const unsigned id = 1 + prng_below(prng, run->plan.world.nodes);
+        if (id != except && id != run->plan.world.witness)
+            return id;
+    }
+}
+
+static void crash_under_load(struct run *run, unsigned id)
+{
+    crew_rush(run->crew);
+    world_run(run->world, CREW_RUSH_AHEAD_NS);
+    crash(run, id);
+}
+
+/* Buckets with partitions of their own may have fewer replicas, or be in memory. */
+static bool has_one_class(const struct run *run)
+{
+    return fate_state(run->fate)->classes == 1;
+}
+
+/* The nodes lose each other, so each head fills its log with entries that nobody else has. Then all
+ * of them crash, and the clients too. */
+static void play_full_logs(struct run *run, struct prng *prng)
+{
+    const unsigned nodes = run->plan.world.nodes;
+    uint64_t refused = 0;
+    crew_flood(run->crew, FLOOD_CALLS_PER_S, 200 * MS);
+    world_run(run->world, 50 * MS); /* the clients open their sessions */
+    run_tell(run, "the nodes lose each other");
+    for (unsigned id = 1; id <= nodes; id++) {
+        refused -= WORLD_COUNTER(run->world, id, busy_log);
+        for (unsigned other = 1; other <= nodes; other++)
+            world_cut(run->world, id, other, other != id);
+    }
+    world_run(run->world, (150 + prng_below(prng, 200)) * MS);
+    for (unsigned id = 1; id <= nodes; id++) {
+        refused += WORLD_COUNTER(run->world, id, busy_log);
+        crash(run, id);
+    }
+    for (unsigned i = 0; i < run->plan.clients; i++)
+        crew_new_client(run->crew, i);
+    HAPPENED(full_logs, refused != 0);
+    world_heal(run->world);
+}
+
+/* One node loses power just before the others. All but one of those return, and it does too. */
+static void play_uneven_power(struct run *run, struct prng *prng)
+{
+    const unsigned first = draw_data_node(run, prng, 0), late = draw_data_node(run, prng, first);
+    crash_under_load(run, first);
+    world_run(run->world, (5 + prng_below(prng, 200)) * MS);
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        crash(run, id);
+    HAPPENED(uneven_power, 1);
+    world_run(run->world, prng_below(prng, 1000) * MS);
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        if (id != late)
+            start(run, id);
+    world_run(run->world, 2 * plan_data_away_ns(&run->plan));
+    if (plan_shows(&run->plan, KNOWN_uneven_power) && run->plan.kind == PLAN_SHIPPED &&
+        has_one_class(run))
+        progress_demand(run->progress, PROBE_WRITES);
+}
+
+/* One node restarts with a file that lacks the keys of a new cluster, and comes to lead. */
+static void play_other_file(struct run *run, struct prng *prng)
+{
+    const unsigned id = draw_data_node(run, prng, 0);
+    struct node_config *file = &run->world->node[id].config;
+    crash_under_load(run, id);
+    run_tell(run, "the file of node %u loses min_members and max_lag", id);
+    file->ring.class.min_members = 0;
+    file->membership.max_lag = 0;
+    start(run, id);
+    (void)world_serving(run->world, 10 * S);
+    for (unsigned i = 0; i < ELECTIONS_MAX && world_leader(run->world) != id; i++)
+        hiccups_strike_leader(run);
+    HAPPENED(other_file, world_leader(run->world) == id);
+    world_run(run->world, S);
+    const struct state *state = fate_state(run->fate);
+    if (state->class[0].min_members != run->plan.world.class.min_members ||
+        state->max_lag.base_us == 0)
+        run_fail(run, "promise", "the file of one node has changed the cluster's settings");
+}
+
+static bool is_data(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to, (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_DATA;
+}
+
+/* One server of a pair stays down, and the other must take writes. With three replicas, a second
+ * one restarts too. It votes but cannot catch up, and the last copy must answer reads. */
+static void play_one_copy(struct run *run, struct prng *prng)
+{
+    const struct plan *plan = &run->plan;
+    const unsigned down = draw_data_node(run, prng, 0), second = draw_data_node(run, prng, down);
+    const bool has_batches = plan->transactions || plan->tables || plan->watches || plan->logs;
+    crash_under_load(run, down);
+    if (plan->kind == PLAN_SHIPPED) {
+        world_run(run->world, 4 * plan_lease_ns(plan));
+        crash_under_load(run, second);
+        run_tell(run, "no data passes between nodes");
+        world_lose_if(run->world, is_data, NULL);
+        start(run, second);
+    }
+    HAPPENED(one_copy, 1);
+    world_run(run->world, plan->length_ns / 2); /* in a run of a minute, beyond voter_away */
+    if (plan->kind == PLAN_PAIR && has_one_class(run))
+        progress_demand(run->progress, PROBE_WRITES);
+    else if (plan->world.nodes == 3 && (!has_batches || plan_shows(plan, KNOWN_blocked_reads)))
+        progress_demand(run->progress, PROBE_READS);
+    world_lose_if(run->world, NULL, NULL);
+}
+
+void scenes_play(struct run *run)
+{
+    static void (*const play[SCENES])(struct run *, struct prng *) = {
+        [SCENE_FULL_LOGS] = play_full_logs,
+        [SCENE_UNEVEN_POWER] = play_uneven_power,
+        [SCENE_OTHER_FILE] = play_other_file,
+        [SCENE_ONE_COPY] = play_one_copy};
+    struct prng prng = {run->plan.seed ^ 0x91a7ull};
+    const enum plan_scene scene = run->plan.scene;
+    if (scene == SCENE_NONE || !run->result.passed || !world_whole(run->world))
+        return;
+    run->plan.scene = SCENE_NONE; /* a restore heals the run once more */
+    progress_suspend(run->progress);
+    transfer_rules_note_cuts(run->transfers, UINT64_MAX);
+    play[scene](run, &prng);
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        start(run, id);
+    transfer_rules_note_cuts(run->transfers, world_now_ns(run->world) + S);
+}
+
+void scenes_resume_watches(struct run *run)
+{
+    if (run->watching == NULL || !run->result.passed ||
+        !plan_shows(&run->plan, KNOWN_forgotten_epochs))
+        return;
+    watching_suspend(run->watching);
+    crew_resume(run->crew);
+    for (unsigned i = 0; i < WATCH_HICCUPS; i++)
+        hiccups_strike_leader(run);
+    crew_stop(run->crew);
+    watching_resume(run->watching);
+    world_run(run->world, 2 * S);
+}
