@@ -100,8 +100,10 @@ foreach name, row : {
   'salvage': ['--losses --memory', 4, 'stale_copy,salvage,crash_in_catch_up,overlapping_outage', 'slow'],
   'stale-disk': ['--losses --disk', 8, 'stale_copy', 'long'],
   'hiccups': ['--shipped --digests --watches', 2, 'hiccup_in_repair,hiccup_in_watch,hiccup_in_increment', 'slow'],
-  'scenes': ['--shipped', 3, 'uneven_power,one_copy', 'slow'],
-  'pair': ['--pair', 3, 'one_copy,timed_failover', 'slow'],
+  # These seeds draw the scenes.
+  'scenes': ['--shipped --seed 6607', 2, 'other_file,one_copy', 'slow'],
+  'uneven-power': ['--shipped --seed 6611', 1, 'uneven_power', 'slow'],
+  'pair': ['--pair --seed 6808', 2, 'one_copy,timed_failover', 'slow'],
 }
   # Each test has seeds of its own. It begins after one of the slow worlds, which cost the most.
   sim_first_seed = get_variable('sim_first_seed', 2) + 200

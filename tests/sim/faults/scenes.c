@@ -27,7 +27,6 @@ void scenes_draw(struct plan *plan)
 {
     static const enum plan_scene scene_of[KNOWN_FAULTS] = {[KNOWN_full_logs] = SCENE_FULL_LOGS,
         [KNOWN_uneven_power] = SCENE_UNEVEN_POWER,
-        [KNOWN_other_file] = SCENE_OTHER_FILE,
         [KNOWN_blocked_reads] = SCENE_ONE_COPY};
     struct prng prng = {plan->seed ^ 0x5ce9e5ull};
     if (plan->kind == PLAN_VARIED || !plan_is_on_disk(plan) || plan->recovers || plan->settings)
@@ -36,8 +35,7 @@ void scenes_draw(struct plan *plan)
         plan->scene = (enum plan_scene)(1 + prng_below(&prng, SCENES - 1));
     if (plan->known != KNOWN_NONE)
         plan->scene = scene_of[plan->known];
-    if ((plan->scene == SCENE_FULL_LOGS && !plan_shows(plan, KNOWN_full_logs)) ||
-        (plan->scene == SCENE_OTHER_FILE && !plan_shows(plan, KNOWN_other_file)))
+    if (plan->scene == SCENE_FULL_LOGS && !plan_shows(plan, KNOWN_full_logs))
         plan->scene = SCENE_NONE;
     if (plan->scene == SCENE_FULL_LOGS)
         plan_full_logs(plan);
