@@ -7,6 +7,7 @@
  */
 #include "engine/replication/head.h"
 #include "engine/store/expiry.h"
+#include "engine/store/passed_bytes.h"
 #include "engine/store/tx/lists.h"
 
 /* True if the services can execute a write with these flags: some, but not WIRE_RESTORES. Clients
@@ -34,6 +35,16 @@ uint16_t machine_check_write(
     return service_accepts(vnode_service(set, vnode), request->operation, request->argument);
 }
 
+static bool is_too_long(const struct vnode_set *set, const struct wire_request *request)
+{
+    if (!store_refuses_value(set, wire_request_value_bytes(request)))
+        return false;
+    const struct torc_action put = {.verb = TORC_DO_PUT,
+        .key = {wire_request_key(request), request->key_bytes},
+        .value = {wire_request_value(request), wire_request_value_bytes(request)}};
+    return store_refuses_value(set, store_passed_bytes(&put));
+}
+
 void machine_admit(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     const struct vnode_caller *caller)
 {
@@ -51,7 +62,7 @@ void machine_admit(struct vnode_set *set, uint32_t vnode, const struct wire_requ
         vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);
     else if (TORC_UNLIKELY(request->operation < WIRE_OP_PUT))
         lists_admit_write(set, vnode, request, hash, position, caller);
-    else if (store_refuses_value(set, wire_request_value_bytes(request)))
+    else if (is_too_long(set, request))
         vnode_reply(set, caller, TORC_STATUS_VALUE_TOO_LONG, 0, 0);
     else
         head_append(set, vnode, request, hash, position, caller);

@@ -118,6 +118,40 @@ int torc_log_append(struct torc_log *log, struct torc_bytes data, uint32_t flags
     return 0;
 }
 
+/* Moves what follows the first `kept` bytes to the end of another buffer, which has room for it. */
+static void move_rest(struct buffer *from, size_t kept, struct buffer *to)
+{
+    TORC_ASSERT(to->data != NULL && to->bytes + from->bytes - kept <= to->capacity);
+    memcpy((uint8_t *)to->data + to->bytes, (uint8_t *)from->data + kept, from->bytes - kept);
+    to->bytes += from->bytes - kept;
+    from->bytes = kept;
+}
+
+/* Moves the second half of a refused batch into a new one behind it, so that an entry that is too
+ * long fails none before it. False: the batch has only one entry, or there is no memory. */
+static bool halve(struct olog_writer *writer, struct olog_queued *batch)
+{
+    TORC_ASSERT(!batch->may_exist && writer->followers == 0);
+    const size_t kept = batch->calls.bytes / sizeof(struct olog_call) / 2;
+    struct olog_queued *rest =
+        kept != 0 ? prepare_spare(writer, batch->flags, batch->foreign) : NULL;
+    if (rest == NULL || !reserve(&rest->value, batch->value.bytes) ||
+        !reserve(&rest->calls, batch->calls.bytes))
+        return false;
+    const struct olog_header *header = batch->value.data;
+    struct torc_bytes entries = {header + 1, batch->value.bytes - sizeof *header}, entry;
+    for (size_t i = 0; i < kept; i++)
+        (void)olog_entry_next(&entries, &entry);
+    move_rest(&batch->value, batch->value.bytes - entries.bytes, &rest->value);
+    move_rest(&batch->calls, kept * sizeof(struct olog_call), &rest->calls);
+    rest->next = batch->next;
+    batch->next = rest;
+    writer->last = writer->last == batch ? rest : writer->last;
+    writer->spare = NULL;
+    writer->bytes += sizeof *header;
+    return true;
+}
+
 /* Ends the calls of a batch that has left the queue. `failure` counts unless it is in the log. */
 static void report(struct torc_log *log, struct olog_queued *batch, enum torc_status failure)
 {
@@ -381,6 +415,12 @@ static void looked(struct torc_log *log)
     writer->phase = OLOG_APPENDING;
 }
 
+static void refused(struct torc_log *log, enum torc_status status)
+{
+    if (status != TORC_STATUS_VALUE_TOO_LONG || !halve(&log->writer, log->writer.unwritten))
+        fail(log, status);
+}
+
 static void appended(struct torc_log *log, enum olog_answer answer)
 {
     struct olog_writer *writer = &log->writer;
@@ -401,7 +441,7 @@ static void appended(struct torc_log *log, enum olog_answer answer)
              status == TORC_STATUS_MISMATCH) /* another writer was first */
         writer->phase = OLOG_LOOKING;
     else if (answer == OLOG_REFUSED)
-        fail(log, status);
+        refused(log, status);
 }
 
 static void searched(struct torc_log *log, enum olog_answer answer)

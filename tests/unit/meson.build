@@ -37,7 +37,7 @@ unit_folders = {
   'engine/seal': ['seal', 'seal_accounts', 'seal_rate', 'seal_senders', 'seal_vectors'],
   'engine/services': ['service_type'],
   'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_missing', 'disk_scan', 'disk_segment', 'disk_writer'],
-  'engine/store': ['service_table'],
+  'engine/store': ['passed_bytes', 'service_table'],
   'engine/store/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_holds', 'kv_open',
     'kv_heap', 'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_mirror', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
   'engine/wire': ['wire_actions', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',

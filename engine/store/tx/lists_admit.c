@@ -8,6 +8,7 @@
 #include "engine/replication/head.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/seal/rate.h"
+#include "engine/store/passed_bytes.h"
 #include "engine/store/tx/lists.h"
 #include "engine/store/watch/watches.h"
 #include "engine/wire/level.h"
@@ -293,7 +294,8 @@ static bool has_refused_value(const struct vnode_set *set, const struct wire_req
         return false;
     struct lists_keys keys = lists_keys_of(request);
     while (keys.rest.bytes != 0 && wire_action_next(&keys.rest, &keys.action))
-        if (store_refuses_value(set, keys.action.value.bytes))
+        if (store_refuses_value(set, keys.action.value.bytes) &&
+            store_refuses_value(set, store_passed_bytes(&keys.action)))
             return true;
     return false;
 }
