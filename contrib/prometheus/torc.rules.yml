@@ -139,6 +139,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this node's packets do not bypass the kernel"
           description: "its log names the cause"
+      - alert: TorcClientsRefused
+        expr: (torc_condition{job="torc",condition="clients_refused"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: new clients arrive faster than this node can admit them"
+          description: "let programs keep their clients instead of opening one for each call"
       - alert: TorcNoLease
         expr: (torc_condition{job="torc",condition="no_lease"}) > 0
         for: 1m

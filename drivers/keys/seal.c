@@ -10,7 +10,8 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
         .keys = keys,
         .life = life,
         .core = core,
-        .senders = HOST_SEAL_SENDERS};
+        .senders = HOST_SEAL_SENDERS,
+        .cached = HOST_SEAL_CACHED};
     struct arena arena;
     *made = (struct host_seal){0};
     if (!os_random(&config.first_count, sizeof config.first_count))
@@ -19,7 +20,7 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
     (void)seal_create(&arena, &config);
     made->bytes = arena.used;
     made->memory = os_map(made->bytes);
-    if (made->memory == NULL || !crypt_create(&made->crypt, SEAL_CRYPT_PLACES(HOST_SEAL_SENDERS))) {
+    if (made->memory == NULL || !crypt_create(&made->crypt, SEAL_CRYPT_PLACES(HOST_SEAL_CACHED))) {
         host_seal_free(made);
         return false;
     }

@@ -7,7 +7,10 @@
 
 #include "engine/seal/seal.h"
 
-#define HOST_SEAL_SENDERS 8192u /* nodes' cores and clients that one end hears at a time */
+/* Records of 32 bytes. An account may have half of them, each for up to 8.6 s after its client's
+ * last packet. That is enough for 5,000 new clients per second. */
+#define HOST_SEAL_SENDERS 131072u
+#define HOST_SEAL_CACHED  8192u /* senders whose keys are kept */
 
 struct host_seal {
     struct torc_crypt crypt;

@@ -311,6 +311,9 @@ void client_core_look(struct client_core *core)
 
 const char *client_core_trouble(const struct client_core *core)
 {
+    if (*core->trouble == 0 && core->unadmitted_done == core->counters.done + 1)
+        return "new clients arrive faster than a node can admit them: keep a client instead of "
+               "opening one for each call";
     return core->trouble;
 }
 

@@ -127,6 +127,7 @@ struct client_core {
     uint64_t denied_done; /* counters.done at the last of them */
     struct torc_addr timed_out_at; /* where the last call that got no answer was sent, */
     uint64_t timed_out_done;       /* and counters.done at its deadline */
+    uint64_t unadmitted_done;      /* 1 + counters.done when a node last had too many clients */
     const char *trouble;
     char reason[1024]; /* a node's text on why it has no ring */
     struct client_fetch ring_fetch, info_fetch;
@@ -458,6 +459,8 @@ void client_session_opened(
 void client_session_lost(struct client_core *core, uint32_t partition);
 /* A request with this number has ended. */
 void client_session_release(struct client_core *core, struct client_request *request);
+/* The write with this number has ended as unknown, and is not settled (rule S6). */
+void client_session_abandon(struct client_session *session, uint64_t number);
 /* Undoes client_session_release. Nothing may have been sent since. */
 void client_session_await(struct client_core *core, struct client_request *request);
 /* The request that carried the SESSION_OPEN has ended: another takes over. */

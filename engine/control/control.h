@@ -152,6 +152,7 @@ struct control {
     uint64_t host_conditions; /* see node_host_conditions */
     struct audit audit;
     struct control_protect protect;
+    uint64_t clients_refused_until_ns; /* that condition lasts until then */
     struct account_refusals refusals;
     struct control_counters counters;
     struct monotonic clock;

@@ -430,5 +430,9 @@ void node_disk_stats(struct node *node, const struct control_disk *stats)
 
 void node_protect_stats(struct node *node, const struct control_protect *stats)
 {
-    node->control->protect = *stats;
+    const uint64_t lasts_ns = UINT64_C(10000000000); /* records are freed in waves, 4.3 s apart */
+    struct control *control = node->control;
+    if (stats->counters.refused_senders != control->protect.counters.refused_senders)
+        control->clients_refused_until_ns = control->now_ns + lasts_ns;
+    control->protect = *stats;
 }

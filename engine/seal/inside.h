@@ -63,7 +63,7 @@ static inline const struct account *seal_account(const struct seal *seal, uint32
  * packet at the end of the burst. */
 uint16_t seal_answer_account(const struct seal *seal, struct torc_burst *burst, struct torc_tx *tx);
 
-/* ---- senders.c ---- */
+/* ---- records.c ---- */
 
 struct seal_name {
     uint64_t life;
@@ -72,22 +72,39 @@ struct seal_name {
     uint16_t account;
 };
 
-/* Returns the place at which the search for a sender begins. Most senders have this one. */
-const struct seal_sender *seal_sender_home(struct seal *seal, const struct seal_name *name);
-/* Returns the place of a sender, or NULL. */
-struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name);
-/* Gives a place to a sender that has none. Returns NULL if none is free or may be taken. */
-struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *name);
+/* Returns the first or second of a sender's two sets, among up to 65,536. */
+static inline uint32_t seal_name_set(const struct seal_name *name, unsigned second, uint32_t sets)
+{
+    const uint64_t mixed = (name->life ^ (uint64_t)name->core << 32) * 0x9e3779b97f4a7c15u;
+    return (uint32_t)(mixed >> (second != 0 ? 32 : 48)) & (sets - 1);
+}
+
+/* Returns the record of a sender, or NULL. */
+struct seal_record *seal_record_find(const struct seal *seal, const struct seal_name *name);
+/* Gives a record to a sender that has none. Returns NULL if none is free or may be taken. */
+struct seal_record *seal_record_add(struct seal *seal, const struct seal_name *name);
 /*
  * False if a sender with an account must not go on to that count. A sender whose time is ahead of
- * this end's never seems silent, and so keeps its place. Such senders get a quarter of a set.
+ * this end's never seems silent, and so keeps its record. Such senders get a quarter of a set.
  * Clients that outlived a restart of all nodes need some.
  */
 bool seal_sender_may_reach(
     const struct seal *seal, const struct seal_sender *sender, uint64_t count);
+
+/* ---- senders.c ---- */
+
+/* Returns the place at which the search for a sender begins. Most senders have this one. */
+const struct seal_sender *seal_sender_home(struct seal *seal, const struct seal_name *name);
+/* Returns the place of a sender, or NULL. */
+struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name);
+/* Gives a place to a sender that has only its record. Another sender may lose its place for it. */
+struct seal_sender *seal_sender_add(
+    struct seal *seal, const struct seal_name *name, struct seal_record *record);
+/* Frees a place that is in use. Its sender keeps its record. */
+void seal_sender_evict(const struct seal *seal, struct seal_sender *sender);
 /* True if no packet with this count arrived, and the count is within the window or above it. */
 bool seal_sender_awaits(const struct seal_sender *sender, uint64_t count);
-void seal_sender_heard(struct seal_sender *sender, uint64_t count);
+void seal_sender_heard(struct seal_sender *sender, uint64_t count, uint64_t now_ns);
 
 /* ---- address.c ---- */
 
@@ -103,5 +120,10 @@ void seal_refuse(struct seal *seal, const struct torc_rx *rx, enum seal_refused 
 /* The same for a packet of an account. */
 void seal_refuse_account(struct seal *seal, const struct torc_rx *rx, enum account_refusal why);
 void seal_refusal_send(struct seal *seal, struct torc_burst *burst);
+/* Call for a correctly signed packet that is dropped since the table of senders is full. */
+void seal_refuse_sender(
+    struct seal *seal, const struct wire_packet *header, uint16_t account, struct torc_addr from);
+/* Adds the answers to those packets to the burst. They still have to be signed. */
+void seal_answer_unadmitted(struct seal *seal, struct torc_burst *burst);
 
 #endif

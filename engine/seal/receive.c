@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Checks received packets: was each signed with the cluster's secret, and does it come for the
- * first time? seal.h explains counts, times and places.
+ * first time? seal.h explains counts, times, records and places.
  */
 #include <string.h>
 
@@ -30,7 +30,7 @@ static bool drop(uint64_t *counter)
 
 static uint32_t key_place(const struct seal *seal, const struct seal_sender *sender, uint32_t odd)
 {
-    return SEAL_PLACE_SENDERS + odd * 2 * seal->config.senders + sender->number - 1;
+    return SEAL_PLACE_SENDERS + odd * 2 * seal->config.cached + sender->number - 1;
 }
 
 /* Stores the derived key as that of the packet's sender. */
@@ -66,7 +66,7 @@ static bool is_question(const struct received *packet)
 }
 
 /* Derives the packet's key, into its sender's place or the one for trials. False, and counted, if
- * too many keys of unknown senders were derived in this step. */
+ * too many keys of unknown senders were derived in vain in this step. */
 static __attribute__((noinline)) bool derive_key(struct seal *seal, struct received *packet)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
@@ -83,17 +83,36 @@ static __attribute__((noinline)) bool derive_key(struct seal *seal, struct recei
 }
 
 /* Gives a place to the sender of a packet with a correct tag. False: drop the packet. */
-static __attribute__((noinline)) bool add_sender(struct seal *seal, struct received *packet)
+static bool add_sender(struct seal *seal, struct received *packet, struct torc_addr from)
 {
     const uint64_t floor = packet->name.account != 0 ? seal->account_floor : seal->floor;
-    const uint64_t time = (packet->word & SEAL_COUNT) >> SEAL_TIME_BITS;
-    if (time <= floor && floor != 0)
+    const uint64_t count = packet->word & SEAL_COUNT;
+    struct seal_record *record = seal_record_find(seal, &packet->name);
+    if (record != NULL && count <= record->highest)
+        return drop(&seal->counters.drop_repeated);
+    if (record == NULL && count >> SEAL_TIME_BITS <= floor && floor != 0)
         return is_question(packet) || drop(&seal->counters.drop_repeated);
-    packet->sender = seal_sender_add(seal, &packet->name);
-    if (packet->sender == NULL)
-        return is_question(packet) || drop(&seal->counters.drop_unplaced);
-    keep_key(seal, packet);
+    if (record == NULL)
+        record = seal_record_add(seal, &packet->name);
+    if (record != NULL) {
+        packet->sender = seal_sender_add(seal, &packet->name, record);
+        keep_key(seal, packet);
+    } else if (!is_question(packet)) {
+        seal_refuse_sender(seal, packet->header, packet->name.account, from);
+        return false;
+    }
     return true;
+}
+
+/* The limit of trials bounds the work that forged and repeated packets cause. A packet that is
+ * taken gives its trial back, so any number of new clients may arrive in one burst. */
+static __attribute__((noinline)) bool end_trial(
+    struct seal *seal, struct received *packet, struct torc_addr from)
+{
+    TORC_ASSERT(seal->trials != 0);
+    const bool is_taken = add_sender(seal, packet, from);
+    seal->trials -= is_taken;
+    return is_taken;
 }
 
 /*
@@ -160,13 +179,15 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
     const bool is_trusted = packet->name.account == 0;
     if (is_trusted)
         learn_time(seal, count);
-    if (TORC_UNLIKELY(packet->sender == NULL) && !add_sender(seal, packet))
+    if (TORC_UNLIKELY(packet->sender == NULL) && !end_trial(seal, packet, from))
         return false;
     if (!is_trusted && packet->sender != NULL &&
-        !seal_sender_may_reach(seal, packet->sender, count))
-        return drop(&seal->counters.drop_unplaced);
+        !seal_sender_may_reach(seal, packet->sender, count)) {
+        seal_refuse_sender(seal, packet->header, packet->name.account, from);
+        return false;
+    }
     if (TORC_LIKELY(packet->sender != NULL))
-        seal_sender_heard(packet->sender, count);
+        seal_sender_heard(packet->sender, count, seal->now_ns);
     /* A question without a place may be old, and come from anywhere. */
     if (TORC_UNLIKELY(seal->several) && is_trusted &&
         (packet->sender != NULL || seal_peer(seal, from) == SEAL_PEER_UNKNOWN))
@@ -216,6 +237,8 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
     }
     if (packet.header->sender_incarnation == seal->config.life)
         return drop(&seal->counters.drop_reflected);
+    if (TORC_UNLIKELY(packet.name.life == 0)) /* no end has it, and it would match a free place */
+        return drop(&seal->counters.drop_bad_tag);
     packet.sender = seal_sender_find(seal, &packet.name);
     if (packet.sender != NULL && !seal_sender_awaits(packet.sender, packet.word & SEAL_COUNT))
         return drop(&seal->counters.drop_repeated);

@@ -3,6 +3,9 @@
  * A client without the right key hears why it gets no ring. The answer is unsigned, as the client
  * could not check it, never longer than the question, and rare: forged questions must not make a
  * node send much.
+ *
+ * A client with the right key is refused only if the table of senders is full. Each such packet
+ * gets a signed BUSY.
  */
 #include <string.h>
 
@@ -56,18 +59,17 @@ __attribute__((noinline)) void seal_refuse_account(
     prepare(seal, rx, account_refusal_text(why));
 }
 
-void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
+/* Adds an unsigned CHUNK with a status and so many bytes of text. A buffer must be free. */
+static void add_answer(const struct seal *seal, struct torc_burst *burst,
+    const struct seal_unadmitted *packet, uint16_t status, const char *text, uint32_t bytes)
 {
-    const struct seal_refusal *refusal = &seal->refusal;
-    if (TORC_LIKELY(refusal->to.port == 0) || burst->tx_used == burst->tx_count)
-        return;
+    TORC_ASSERT(burst->tx_used < burst->tx_count);
     struct torc_tx *tx = &burst->tx[burst->tx_used++];
     const struct wire_packet header = {.type = WIRE_CHUNK,
         .sender_incarnation = seal->config.life,
         .sender_worker = seal->config.core,
-        .number = refusal->number};
-    const uint32_t whole = (uint32_t)strlen(refusal->why);
-    const uint32_t bytes = whole < refusal->bytes_max ? whole : refusal->bytes_max;
+        .receiver_incarnation = packet->account,
+        .number = packet->number};
     struct wire_builder builder;
     wire_start(&builder, tx->data, WIRE_PACKET_BYTES, &header);
     struct wire_frame *frame =
@@ -76,11 +78,42 @@ void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
     *chunk = (struct wire_chunk){.frame = *frame,
         .kind = WIRE_INFO_RING,
         .total = bytes,
-        .status = TORC_STATUS_DENIED,
+        .status = status,
         .bytes = (uint16_t)bytes};
-    memcpy(chunk + 1, refusal->why, bytes);
+    memcpy(chunk + 1, text, bytes);
     tx->bytes = wire_seal(&builder, 0);
-    tx->to = refusal->to;
+    tx->to = packet->from;
+}
+
+void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
+{
+    const struct seal_refusal *refusal = &seal->refusal;
+    if (TORC_LIKELY(refusal->to.port == 0) || burst->tx_used == burst->tx_count)
+        return;
+    const struct seal_unadmitted packet = {.from = refusal->to, .number = refusal->number};
+    const uint32_t whole = (uint32_t)strlen(refusal->why);
+    add_answer(seal, burst, &packet, TORC_STATUS_DENIED, refusal->why,
+        whole < refusal->bytes_max ? whole : refusal->bytes_max);
     seal->refusal.to.port = 0;
     seal->refuse_ns = seal->now_ns + REFUSE_EVERY_NS;
+}
+
+__attribute__((noinline)) void seal_refuse_sender(
+    struct seal *seal, const struct wire_packet *header, uint16_t account, struct torc_addr from)
+{
+    COUNT(seal->counters.drop_unplaced);
+    COUNT(seal->counters.refused_senders);
+    const bool is_of_client =
+        header->type == WIRE_REQUEST || header->type == WIRE_INFO || header->type == WIRE_ADMIN;
+    if (is_of_client && header->length >= ANSWER_HEAD_BYTES && from.port != 0 &&
+        seal->unadmitted_count < TORC_RX_BURST)
+        seal->unadmitted[seal->unadmitted_count++] =
+            (struct seal_unadmitted){.from = from, .number = header->number, .account = account};
+}
+
+__attribute__((noinline)) void seal_answer_unadmitted(struct seal *seal, struct torc_burst *burst)
+{
+    for (uint32_t i = 0; i < seal->unadmitted_count && burst->tx_used < burst->tx_count; i++)
+        add_answer(seal, burst, &seal->unadmitted[i], TORC_STATUS_BUSY, "", 0);
+    seal->unadmitted_count = 0;
 }

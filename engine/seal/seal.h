@@ -23,17 +23,22 @@
  * ends that drew the same life and core still have other nonces, unless they send very many
  * packets.
  *
- * Repeated packets. A receiver has a place for each sender, with a window of received counts. If it
- * needs a place, it takes the one of the sender that was silent for longest. The time of this
- * sender's last packet becomes the `floor`. A sender without a place must have a later time than
+ * Repeated packets. A receiver has a small record of each sender, with its highest count. If it
+ * needs a record, it takes one whose sender has been silent for SEAL_SILENT. The time of this
+ * sender's last packet becomes the `floor`. A sender without a record must have a later time than
  * the floor, so a repeated packet never passes for the first one of a sender. INFO and PRESENT pass
- * with an earlier time, or if no place can be taken, since their answers are harmless. From the
+ * with an earlier time, or if no record can be taken, since their answers are harmless. From the
  * answer, an end whose clock is behind learns the time.
+ *
+ * A client that lives for a millisecond thus needs its record for up to 9 s. Its expanded key takes
+ * over 30 times as much memory, so only the senders that were heard last have a place in a cache,
+ * with their keys and a window of received counts. A sender may lose that place at any time. All
+ * counts up to its highest are then taken as received, so it can lose only overtaken packets.
  *
  * Accounts. A client of an account has the account's secret in place of the cluster's (account.h).
  * A node derives it for REQUEST, INFO and ADMIN packets whose header names the account, and for no
  * other type. It signs answers with a key from the same secret. Nothing that an account sends
- * affects members: its senders have places and a floor of their own, and nodes ignore their time.
+ * affects members: its senders have tables and a floor of their own, and nodes ignore their time.
  * Their time begins at 0, and follows the answers.
  *
  * Context: the thread of the end. Other threads may read the counters and call seal_peer.
@@ -60,15 +65,17 @@
 #define SEAL_SEEN    16u                    /* words of a window */
 #define SEAL_WINDOW  (64 * (SEAL_SEEN - 1)) /* a count this far below the highest is too old */
 #define SEAL_WAYS    8u                     /* places of a set; a sender may have one in two sets */
-#define SEAL_SILENT  2u    /* units of time after which a sender may lose its place */
+#define SEAL_SILENT  2u    /* units of time after which a sender may lose its record */
 #define SEAL_FRESH   3u    /* units of time after which an operator's command is too old */
-#define SEAL_TRIALS  8u    /* keys of unknown senders that are derived in one step */
+#define SEAL_TRIALS  8u    /* keys that one step derives for packets that it then drops */
 #define SEAL_ADDRESS 4096u /* addresses whose form of packets is known */
 #define SEAL_TRY_OF  16u   /* of so many packets with the older key, one has both keys */
 
+#define SEAL_RECORD_WAYS 16u /* records of a set */
+
 /* Number of keys that the seal needs places for: 2 of its own, 1 of an unknown sender, 2 for
- * answers to each account, and 2 of each known sender, with an account or without. */
-#define SEAL_CRYPT_PLACES(senders) (3 + 2 * ACCOUNTS_MAX + 4 * (senders))
+ * answers to each account, and 2 of each cached sender, with an account or without. */
+#define SEAL_CRYPT_PLACES(cached) (3 + 2 * ACCOUNTS_MAX + 4 * (cached))
 
 /* X(name, text for operators) */
 #define SEAL_COUNTERS(X)                                                                           \
@@ -86,7 +93,8 @@
     X(drop_for_another, "dropped: signed, but meant for another node or worker")                   \
     X(drop_account_early, "dropped: from an account, before this node knew the cluster")           \
     X(unsent_no_account, "answers not sent: this node does not know their account, or no longer")  \
-    X(drop_unplaced, "dropped: from more unknown senders at once than there is room for")
+    X(drop_unplaced, "dropped: from more unknown senders at once than there is room for")          \
+    X(refused_senders, "of these, correctly signed ones that found the table of senders full")
 
 struct seal_counters {
 #define SEAL_COUNTER_FIELD(name, text) uint64_t name;
@@ -94,7 +102,17 @@ struct seal_counters {
 #undef SEAL_COUNTER_FIELD
 };
 
-/* A sender of packets: a worker of a node, or a client. */
+/* What must be known of a sender, which is a worker of a node or a client, to refuse replays. */
+struct seal_record {
+    uint64_t life;         /* 0: the record is free */
+    uint64_t account_salt; /* salt of its account; 0: it has none */
+    uint64_t highest;      /* count; while the sender has a place, that has the current one */
+    uint32_t place;        /* 1 + its index in seal.sender; 0: it has none */
+    uint16_t core;
+    uint16_t account;
+};
+
+/* A sender's place in the cache. */
 struct seal_sender {
     uint64_t life;         /* 0: the place is free */
     uint64_t account_salt; /* salt of its account; 0: it has none */
@@ -106,6 +124,8 @@ struct seal_sender {
      * keys in use lie together. Spread out like the places, they would compete for a few cache
      * sets. */
     uint32_t number;
+    uint32_t record; /* index in seal.record */
+    uint64_t heard_ns;
     uint64_t highest; /* count */
     uint64_t seen[SEAL_SEEN];
 };
@@ -136,13 +156,21 @@ struct seal_refusal {
     uint32_t bytes_max; /* of `why`, so that the answer is not longer than the question */
 };
 
+/* A client's packet that was dropped, and is answered at the end of the step. */
+struct seal_unadmitted {
+    struct torc_addr from;
+    uint64_t number;
+    uint16_t account;
+};
+
 struct seal_config {
-    const struct torc_crypt *crypt; /* with SEAL_CRYPT_PLACES(senders) for this seal alone */
+    const struct torc_crypt *crypt; /* with SEAL_CRYPT_PLACES(cached) for this seal alone */
     struct seal_keys *keys;         /* of the process */
     uint64_t life;                  /* incarnation of the node, or the client's life */
     uint16_t core;                  /* worker; of a client its instance */
     uint32_t first_count;           /* random: where counts begin in each unit of time */
-    uint32_t senders;               /* places: a power of 2, at least SEAL_WAYS */
+    uint32_t senders;               /* records: a power of 2, at least SEAL_RECORD_WAYS */
+    uint32_t cached;                /* places: a power of 2, at least SEAL_WAYS */
     /* Starts loading a key of `crypt`, whose context it takes. May be NULL. */
     void (*prefetch_key)(void *context, uint32_t place);
 };
@@ -158,18 +186,20 @@ struct seal {
     bool several;           /* receivers may need different forms of packets */
     uint64_t now_ns;
     uint64_t count;         /* of the last packet sent */
-    uint64_t floor;         /* senders without a place need a later time; 0: any */
+    uint64_t floor;         /* senders without a record need a later time; 0: any */
     uint64_t account_floor; /* the same for senders with an account */
     uint64_t mode_flags;    /* of the words that this step sends */
     uint32_t numbered;      /* places of senders that have a number */
     uint32_t trials;
+    uint32_t unadmitted_count;
     uint16_t account;     /* of this end, if it is a client; 0: none */
     bool hears_encrypted; /* an account's client: it encrypts, since a node did */
     /* Of a node: set before each seal_receive, and valid until after seal_send. NULL: not known. */
     const struct account_table *accounts;
     uint64_t cluster;
     struct seal_account_key (*account_key)[2]; /* [ACCOUNTS_MAX] by slot, and as `key` */
-    struct seal_sender *sender;                /* [2 * senders]: those with an account come last */
+    struct seal_sender *sender;                /* [2 * cached]: those with an account come last */
+    struct seal_record *record;                /* [2 * senders], likewise */
     uint64_t *address;                   /* [SEAL_ADDRESS]: ip, port, and 16 bits of seal_peer */
     uint8_t (*opened)[WIRE_JUMBO_BYTES]; /* [TORC_RX_BURST] decrypted packets */
     struct torc_rx rx[TORC_RX_BURST];
@@ -181,6 +211,7 @@ struct seal {
     uint64_t refused;
     struct seal_counters counters;
     struct account_refusals refusals;
+    struct seal_unadmitted unadmitted[TORC_RX_BURST];
 };
 
 /* Creates a seal in the arena. Returns NULL if the arena only counts. */

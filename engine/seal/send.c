@@ -219,6 +219,8 @@ static __attribute__((noinline, flatten)) void send_all(struct seal *seal, struc
 
 void seal_send(struct seal *seal, struct torc_burst *burst)
 {
+    if (TORC_UNLIKELY(seal->unadmitted_count != 0))
+        seal_answer_unadmitted(seal, burst);
     if (burst->tx_used != 0)
         send_all(seal, burst);
     seal_refusal_send(seal, burst);

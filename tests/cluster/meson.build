@@ -7,6 +7,7 @@ cluster_groups = [
   'evict_order', 'health', 'ready', 'cuts', 'isolated', 'join', 'replace', 'backpressure', 'lookup',
   'kept', 'large', 'leases', 'ledger', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'missing_files', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'policy', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
   'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'top', 'transfers', 'wait', 'watch', 'watch_gap',
+  'short_lived',
   'divide_size', 'holders', 'lagging', 'reorder', 'stale', 'witness', 'workers',
 ]
 cluster_sources = []
@@ -18,6 +19,7 @@ foreach name : cluster_groups
   test('cluster-' + name, test_cluster, args: name, timeout: name == 'damage' ? 300 : 120,
     suite: ['cluster'] + (name in ['compaction', 'damage', 'delta', 'limits', 'live'] ? ['slow'] : []))
 endforeach
+test('cluster-short_lived-full', test_cluster, args: ['short_lived', 'full'], suite: ['cluster', 'long'], timeout: 600)
 test('cluster-background', executable('test-background', 'background_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'background', suite: 'cluster', timeout: 120)
 test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),

@@ -13,8 +13,9 @@
 #include "tests/harness/forger.h"
 #include "tests/harness/world_inside.h"
 
-#define FEW_SENDERS  64u   /* so few that some lose their places */
-#define MANY_SENDERS 2048u /* so many that none is locked out, as with the 8,192 of torcd */
+#define FEW_SENDERS  64u   /* so few that some lose their records */
+#define MANY_SENDERS 2048u /* so many that none is locked out, as in torcd */
+#define MANY_CACHED  128u
 #define RECORDED     4096u /* packets that the stranger keeps, of all that were ever sent */
 #define RECORD_OF    8u
 #define REPEAT_OF    16u                 /* steps in which he sends one again */
@@ -49,6 +50,7 @@ struct world_seals {
     struct world *world;
     struct prng prng;
     bool changes;
+    uint32_t node_senders, node_cached; /* 0: as world_config says */
     struct one_seal end[ENDS_MAX];
     struct seal_keys keys[WORLD_NODES_MAX + 1]; /* of each node's process */
     struct seal_policy wanted[WORLD_NODES_MAX + 1], running[WORLD_NODES_MAX + 1];
@@ -146,14 +148,20 @@ static void seal_begin(
     struct arena arena;
     seal_drop(one);
     const uint32_t many = end->home != NULL ? MANY_SENDERS : MANY_SENDERS / 8;
-    const uint32_t senders = seals->world->config.has_many_senders ? many : FEW_SENDERS;
-    if (!crypt_create(&one->crypt, SEAL_CRYPT_PLACES(senders)))
+    uint32_t senders = seals->world->config.has_many_senders ? many : FEW_SENDERS;
+    uint32_t cached = senders < MANY_CACHED ? senders : MANY_CACHED;
+    if (end->home != NULL && seals->node_senders != 0) {
+        senders = seals->node_senders;
+        cached = seals->node_cached;
+    }
+    if (!crypt_create(&one->crypt, SEAL_CRYPT_PLACES(cached)))
         abort();
     const struct seal_config config = {.crypt = &one->crypt,
         .keys = keys,
         .life = life,
         .core = (uint16_t)end->worker,
-        .senders = senders};
+        .senders = senders,
+        .cached = cached};
     arena_init(&arena, NULL, 0);
     seal_create(&arena, &config);
     const size_t bytes = arena.used;
@@ -198,10 +206,10 @@ static bool may_repeat(struct one_seal *one, const struct wire_packet *header)
         return false;
     /* A large table is costly to search, and crowded only once it has displaced a sender. */
     const uint32_t senders = one->seal->config.senders;
-    if (senders != FEW_SENDERS && (one->seal->floor | one->seal->account_floor) == 0)
+    if (senders > FEW_SENDERS && (one->seal->floor | one->seal->account_floor) == 0)
         return false;
     bool has_place = false;
-    for (unsigned i = 0; i < 2 * senders && !one->is_crowded; i++)
+    for (unsigned i = 0; i < 2 * one->seal->config.cached && !one->is_crowded; i++)
         has_place |=
             one->seal->sender[i].life == header->sender_incarnation &&
             one->seal->sender[i].core == header->sender_worker &&
@@ -504,6 +512,17 @@ struct world_protection world_seals_result(const struct world_seals *seals)
         .repeated = seals->repeated,
         .forged = seals->forged,
         .changed = seals->changed};
+}
+
+void world_seals_size(struct world *world, uint32_t senders, uint32_t cached)
+{
+    world->seals->node_senders = senders;
+    world->seals->node_cached = cached;
+}
+
+const struct seal *world_seal(struct world *world, unsigned id)
+{
+    return seal_of(world->seals, world_end(world, world_address(id, 0)))->seal;
 }
 
 void world_client_account(struct world *world, unsigned client, const struct account *account)

@@ -12,6 +12,7 @@
 
 #include "engine/seal/keys.h"
 
+struct seal;
 struct world;
 struct world_end;
 struct world_seals;
@@ -32,5 +33,10 @@ void world_seals_send(
 void world_seals_control(struct world_seals *seals, unsigned id);
 
 struct world_protection world_seals_result(const struct world_seals *seals);
+
+/* Gives the nodes' seals these sizes of struct seal_config. Call it before the world runs. */
+void world_seals_size(struct world *world, uint32_t senders, uint32_t cached);
+/* Returns the seal of the node's first worker. */
+const struct seal *world_seal(struct world *world, unsigned id);
 
 #endif

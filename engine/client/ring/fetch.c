@@ -610,6 +610,11 @@ void client_chunk(
     }
     if (!is_hint)
         client_accepted(core);
+    /* A node's table of senders is full. The packet is repeated after its timeout. */
+    if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_BUSY) {
+        core->unadmitted_done = core->counters.done + 1;
+        return;
+    }
     if (!is_hint && client_mtu_chunk(core, number))
         return;
     if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_OK && chunk->offset == 0)

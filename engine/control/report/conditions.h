@@ -77,6 +77,9 @@ enum condition_source {
         "check the cable and the switch")                                                          \
     X(bypass_lost, WARNING, NODE, QUIET, 600, "this node's packets do not bypass the kernel",      \
         "its log names the cause")                                                                 \
+    X(clients_refused, WARNING, NODE, QUIET, 60,                                                   \
+        "new clients arrive faster than this node can admit them",                                 \
+        "let programs keep their clients instead of opening one for each call")                    \
     X(no_lease, WARNING, NODE, UNREADY, 60, "this node has no lease",                              \
         "check its network path to the leader")                                                    \
     X(disk_awaited, WARNING, NODE, UNREADY, 600, "waiting for this node's disk",                   \

@@ -453,6 +453,8 @@ void diagnosis_update(struct membership *m)
     if (m->state.eras.lowest >= WIRE_ERA_REPORTED_MAX / 8 * 7)
         health_report(facts, CONDITION(losses_near_limit), NULL);
     report_unsigned(m);
+    if (m->control->now_ns < m->control->clients_refused_until_ns)
+        health_report(facts, CONDITION(clients_refused), NULL);
     report_isolated(m);
     report_non_members(m);
     digests_name(m);

@@ -51,12 +51,15 @@ static inline struct seal_end *seal_end_create(uint64_t life, enum seal_mode mod
 {
     struct seal_end *end = aligned_alloc(64, (sizeof *end + 63) & ~(size_t)63);
     memset(end, 0, sizeof *end);
-    assert_true(crypt_create(&end->crypt, SEAL_CRYPT_PLACES(SEAL_FIXTURE_SENDERS)));
+    assert_true(crypt_create(&end->crypt, SEAL_CRYPT_PLACES(SEAL_WAYS)));
     end->life = life;
     end->address = (struct torc_addr){.ip = 0x0a000000u + (uint32_t)life, .port = 7400};
     end->now_ns = 1000000000u;
-    const struct seal_config config = {
-        .crypt = &end->crypt, .keys = &end->keys, .life = life, .senders = SEAL_FIXTURE_SENDERS};
+    const struct seal_config config = {.crypt = &end->crypt,
+        .keys = &end->keys,
+        .life = life,
+        .senders = SEAL_FIXTURE_SENDERS,
+        .cached = SEAL_WAYS};
     struct arena arena;
     arena_init(&arena, NULL, 0);
     seal_create(&arena, &config);
@@ -97,6 +100,7 @@ static inline uint32_t seal_end_send(
         ((struct wire_info *)(header + 1))->kind = end->asks;
     sample_reseal(end->buffer[0], end->tx[0].bytes);
     struct torc_burst burst = {.now_ns = end->now_ns};
+    seal_send(end->seal, &burst);    /* the last step ends, and its refusals find no buffer */
     seal_receive(end->seal, &burst); /* a step begins */
     burst.tx = end->tx;
     burst.tx_used = 1;
