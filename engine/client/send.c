@@ -237,6 +237,8 @@ static inline __attribute__((always_inline)) bool add_request(struct client_core
 
 /*
  * Adds a SESSION_OPEN. Closes the session that it replaces first, since others may need its slot.
+ * Both share a packet, or a write that was abandoned in the old session could follow those of the
+ * new one (rule S6).
  */
 static bool add_opening(struct client_core *core, struct client_destination *destination,
     const struct client_request *request)
@@ -246,7 +248,9 @@ static bool add_opening(struct client_core *core, struct client_destination *des
         .session = {.epoch = core->life, .number = core->config.account},
         .operation = WIRE_OP_SESSION_OPEN,
         .argument = session->nonce};
-    if (session->id.number != 0 && !client_send_close(core, request->partition))
+    const uint32_t both_bytes = (uint32_t)(2 * sizeof open + sizeof(struct wire_frame));
+    if (session->id.number != 0 && (!ensure_frame_fits(core, destination, both_bytes) ||
+                                       !client_send_close(core, request->partition)))
         return false;
     return add_session_request(core, destination, request->partition, &open);
 }

@@ -11,6 +11,11 @@
  * ends as unknown (rule 12), even if it was sent only once: the network may have duplicated it
  * while the session was open.
  *
+ * A write that has ended as unknown may still be on its way, and must not overwrite a later one
+ * (rule S6). Each request names the lowest number that is still awaited, and the session refuses
+ * lower ones from then on. That is enough unless an even earlier write is still awaited. Then the
+ * session is fenced: new writes wait until that one has ended.
+ *
  * To spare clients that write seldom, an idle session is replaced before its next write, after half
  * the time at which the head may end it. That time is session_idle_ms. Once a session was lost, it
  * is the shorter time after which heads end idle sessions for other clients (ring_session_kept_ns).
@@ -60,8 +65,8 @@ static bool is_stale(const struct client_core *core, const struct client_session
 static inline bool session_accepts(
     const struct client_core *core, const struct client_session *session)
 {
-    return session->state == CLIENT_SESSION_OPEN && !is_stale(core, session) &&
-           session->next - session->lowest <= core->session_mask;
+    return session->state == CLIENT_SESSION_OPEN && !session->is_fenced &&
+           !is_stale(core, session) && session->next - session->lowest <= core->session_mask;
 }
 
 /* Gives up a stale session for a new one. If requests are in flight, their answers will tell. */
@@ -72,6 +77,22 @@ static void renew_if_stale(struct client_core *core, struct client_session *sess
         return;
     session->state = CLIENT_SESSION_CLOSED;
     core->counters.sessions_renewed++;
+}
+
+void client_session_abandon(struct client_session *session, uint64_t number)
+{
+    if (session->state != CLIENT_SESSION_OPEN || number < session->lowest)
+        return;
+    TORC_ASSERT(number < session->next);
+    if (!session->is_fenced || number > session->abandoned)
+        session->abandoned = number;
+    session->is_fenced = true;
+}
+
+static void lift_fence(struct client_session *session)
+{
+    if (session->lowest > session->abandoned)
+        session->is_fenced = false;
 }
 
 bool client_session_number(
@@ -91,6 +112,7 @@ bool client_session_number(
 bool client_session_admit(struct client_core *core, struct client_request *request)
 {
     struct client_session *session = client_session_of(core, request);
+    lift_fence(session);
     if (request->opening || client_session_number(core, session, request))
         return true;
     renew_if_stale(core, session);
@@ -133,6 +155,7 @@ void client_dispatch_sessions(struct client_core *core)
         struct client_request *request = NULL;
         while (request != last && !client_list_empty(&session->waiting)) {
             const bool was_open = session->state == CLIENT_SESSION_OPEN;
+            lift_fence(session);
             renew_if_stale(core, session);
             if (was_open ? session->state == CLIENT_SESSION_OPEN && !session_accepts(core, session)
                          : session->carrier != CLIENT_NONE)
@@ -290,7 +313,7 @@ __attribute__((noinline)) void client_session_opened(
     session->hint = 0;
     session->id = id;
     session->next = session->lowest = 1;
-    session->takes_turns = false;
+    session->takes_turns = session->is_fenced = false;
     session->used_ns = core->now_ns;
     session->state = CLIENT_SESSION_OPEN;
     drop_carrier(core, session);

@@ -19,15 +19,29 @@
 #define TURN_NS 1000000000u /* in a slot, at least */
 #define POLL_NS 50000000u   /* between two looks for one */
 
+/* The other steps of a transaction only lock keys, or write keys that they have locked. */
+static bool may_overwrite(const struct client_request *request)
+{
+    return !client_is_read(request) && (!request->has_body || request->operation == WIRE_OP_COMMIT);
+}
+
 __attribute__((noinline)) void client_report_unknown(
     struct client_core *core, struct client_request *request, const struct client_result *result)
 {
+    /* done() may use the request for another call. */
+    const uint64_t number = may_overwrite(request) ? request->number : 0;
+    const uint32_t partition = request->partition;
     core->counters.unknown++;
     core->unknown = (struct client_unknown){.request = client_is_read(request) ? NULL : request,
         .status = result->status,
         .calls = core->counters.calls};
     request->done(request->context, result);
     core->unknown.request = NULL;
+    if (number == 0 || core->stopped)
+        return;
+    const bool is_settled = client_numbered(core, &core->sessions[partition], number) != NULL;
+    if (!is_settled)
+        client_session_abandon(&core->sessions[partition], number);
 }
 
 /* True if the write's session or bucket has ended. Neither comes back. */

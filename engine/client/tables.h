@@ -105,15 +105,17 @@ struct client_session {
     struct client_list waiting;
     uint32_t head; /* destination */
     uint8_t state;
-    bool ready;        /* on core->ready_session */
-    uint8_t hint;      /* last enum torc_status that kept it from opening; 0: none, or it opened */
-    bool takes_turns;  /* a write behind the lowest got BUSY, so the session may lack a window */
-    uint32_t *numbers; /* requests by their numbers: that of n at n & core->session_mask */
-    uint32_t carrier;  /* request that carries SESSION_OPEN, or CLIENT_NONE */
-    uint64_t nonce;    /* of the opening under way */
-    uint64_t full_ns;  /* when the head last answered SESSIONS_FULL; 0: never */
-    uint64_t turn;     /* with takes_turns: the last number that was sent as the lowest */
-    uint16_t scanned_at; /* the member at which the last frozen scan of the partition began */
+    bool is_fenced; /* no write gets a number until `lowest` is above `abandoned` */
+    uint8_t hint;   /* last enum torc_status that kept it from opening; 0: none, or it opened */
+    bool ready : 1; /* on core->ready_session */
+    bool takes_turns : 1; /* a write behind the lowest got BUSY, so there may be no window */
+    uint32_t *numbers;    /* requests by their numbers: that of n at n & core->session_mask */
+    uint32_t carrier;     /* request that carries SESSION_OPEN, or CLIENT_NONE */
+    uint64_t nonce;       /* of the opening under way */
+    uint64_t full_ns;     /* when the head last answered SESSIONS_FULL; 0: never */
+    uint64_t turn;        /* with takes_turns: the last number that was sent as the lowest */
+    uint64_t abandoned;   /* with is_fenced: the highest number that has ended as unknown */
+    uint16_t scanned_at;  /* the member at which the last frozen scan of the partition began */
 } __attribute__((aligned(64)));
 
 /* Three such timeouts, each doubled, would delay a failover. */

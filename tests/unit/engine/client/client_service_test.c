@@ -190,6 +190,7 @@ static void a_services_own_status_is_final(void **state)
     struct fake_result warm;
     assert_int_equal(fake_put(fake, fake_key(fake, 0, 0), "", &warm), 0);
     fake_settle(fake);
+    answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_OK);
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct ended ended;
         const struct client_call call = a_call(fake, WRITE, &ended);

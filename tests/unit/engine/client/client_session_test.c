@@ -394,9 +394,64 @@ static void an_abandoned_number_is_not_awaited_any_more(void **state)
     assert_int_equal(fake_last(fake, WIRE_OP_PUT)->request.awaited_behind, 0);
 }
 
+/* S6 */
+static void a_write_waits_while_an_abandoned_number_would_be_accepted(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result patient, lost, next;
+    assert_int_equal(fake_put(fake, "key", "1", &patient), 0);
+    fake_settle(fake);
+    const struct fake_frame first = *fake_last(fake, WIRE_OP_PUT);
+    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "2", 1, 0, 50 * MS, &lost), 0);
+    fake_run(fake, 60 * MS, 0);
+    assert_int_equal(lost.outcome, TORC_OUTCOME_UNKNOWN);
+    assert_int_equal(fake_put(fake, "key", "3", &next), 0);
+    fake_step(fake);
+    assert_int_not_equal(fake_last(fake, WIRE_OP_PUT)->request.number, 3);
+    answer(fake, &first, TORC_STATUS_OK);
+    assert_int_equal(fake_last(fake, WIRE_OP_PUT)->request.number, 3);
+    assert_int_equal(fake_last(fake, WIRE_OP_PUT)->request.awaited_behind, 0);
+}
+
+static void ignore(void *context, const struct client_result *result)
+{
+    (void)context;
+    (void)result;
+}
+
+/* S6. Reads for the head fill the packet to each degree first. */
+static void a_session_is_replaced_within_one_packet(void **state)
+{
+    const struct client_call get = {.operation = WIRE_OP_GET,
+        .key = "key",
+        .key_bytes = 3,
+        .to = CLIENT_TO_HEAD,
+        .deadline_ns = UINT64_MAX,
+        .done = ignore};
+    for (unsigned reads = 12; reads < 24; reads++) {
+        struct fake *fake = *state;
+        struct fake_result result;
+        assert_int_equal(fake_put(fake, "key", "1", &result), 0);
+        fake_settle(fake);
+        answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_OK);
+        fake->now_ns += 31000 * MS;
+        for (unsigned i = 0; i < reads; i++)
+            assert_int_equal(client_core_submit(fake->core, &get), 0);
+        assert_int_equal(fake_put(fake, "key", "2", &result), 0);
+        fake_step(fake);
+        assert_int_equal(fake_last(fake, WIRE_OP_SESSION_CLOSE)->packet,
+            fake_last(fake, WIRE_OP_SESSION_OPEN)->packet);
+        teardown(state);
+        setup(state);
+    }
+}
+
 TEST_GROUP(client_session)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_write_waits_while_an_abandoned_number_would_be_accepted, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_session_is_replaced_within_one_packet, setup, teardown),
         cmocka_unit_test_setup_teardown(writes_wait_until_their_session_is_open, setup, teardown),
         cmocka_unit_test_setup_teardown(
             an_answer_with_another_nonce_opens_nothing, setup, teardown),
