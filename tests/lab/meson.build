@@ -189,7 +189,12 @@ if get_option('b_sanitize') == 'none'
     test('python-' + part, own_net, args: [files('lab_python'), part], env: lab_env, depends: [libtorc, torcd, torc],
       suite: ['cluster', 'plain'], timeout: 300)
   endforeach
-  test('lab-largest-value', own_net, args: files('lab_largest_value'), env: lab_env, depends: [libtorc, torcd, torc],
+  foreach loop : ['asyncio', 'uvloop']
+    test('python-outage-' + loop, own_net, args: [files('lab_python_outage'), loop], env: lab_env,
+      depends: [libtorc, torcd, torc], suite: ['cluster', 'plain'], timeout: 300)
+  endforeach
+  test('lab-largest-value', own_net, args: files('lab_largest_value'), env: lab_env,
+    depends: [libtorc, torcd, torc, get_variable('torc_redis', [])],
     suite: ['cluster', 'plain'], timeout: 300)
   test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
     suite: ['cluster', 'plain'], timeout: 300)

@@ -12,10 +12,11 @@ import select
 import sys
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from typing import Any, Generic, TypeVar, cast
 
 from . import _abi as abi
+from ._order import Order
 from .errors import Conflict, Error, Misuse, Refused, UnknownOutcome
 
 T = TypeVar("T")
@@ -31,8 +32,12 @@ class Pending(Generic[T]):
         self._core, self._decode, self._owner = core, decode, owner
         self._process = os.getpid()
         self._value: T
-        self._error: Error | None = None
-        self._submitted = time.monotonic()
+        self._error: Exception | None = None
+        self._context = 0  # in C
+        self._keys: Collection[bytes] = ()  # that it reads or writes
+        self._submitted = self._begun = time.monotonic()
+        self._deadline = -math.inf  # of a call on keys
+        self._is_cancelled = False
         self._restart: Callable[[Any, int], int] | None = None  # of a call on a single key
         self._is_write = False
         self._is_owed = False  # a write for which the program has not waited
@@ -46,7 +51,10 @@ class Pending(Generic[T]):
         if self._on_done is not None:
             self._on_done()
 
-    def _fail(self, error: Error) -> None:
+    def _remaining_ns(self) -> int:
+        return max(1, math.ceil((self._deadline - time.monotonic()) * 1e9))
+
+    def _fail(self, error: Exception) -> None:
         self._error = error
         self._end()
 
@@ -64,8 +72,14 @@ class Pending(Generic[T]):
         self._core.failures.pop(self, None)
         # libtorc ends the client's own calls at their deadline, with a better reason.
         patience = self._core.timeout if self._owner else 2 * self._core.timeout + 1
-        if not self.done and not self._core.wait(lambda: self.done, patience):
-            raise UnknownOutcome(self._core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+        if not self.done:
+            with self._core.use(waits=True):
+                try:
+                    if not self._core.wait(lambda: self.done, patience):
+                        raise UnknownOutcome(self._core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+                except BaseException:
+                    self._core.order.cancel(self._core, self)
+                    raise
         if self._error is not None:
             raise self._error
         return self._value
@@ -151,6 +165,8 @@ class Core:
         self.calls: dict[int, Pending[Any]] = {}  # by their context in C
         self.raised: list[BaseException] = []
         self.failures: dict[Pending[Any], Error] = {}  # of owed writes
+        self.order = Order()
+        self._answered = -math.inf  # when a call on keys last ended before its deadline
         self._attended = time.monotonic()  # when the client last polled or waited
         self.in_callback = False
         self.callbacks = 0  # that have run
@@ -254,16 +270,29 @@ class Core:
 
     # ---- calls ----
 
-    def submit(self, start: Callable[[Any, int], int], decode: Callable[[int], T],
-               owner: Resource | None = None) -> Pending[T]:
-        """`start` gets a callback and its context, and `decode` the result's address. Waits while a queue is full."""
-        call, context, code = Pending(self, decode, owner), next(self._contexts), 0
+    def deadline(self, begun: float) -> float:
+        """Waiting in a queue counts towards a call's timeout only while the calls before it get no answers."""
+        return max(begun, self._answered) + self.timeout
+
+    def new_call(self, decode: Callable[[int], T], owner: Resource | None = None, *,
+                 reads: Collection[bytes] = (), writes: Collection[bytes] = ()) -> Pending[T]:
+        call = Pending(self, decode, owner)
+        call._context, call._keys, call._is_write = next(self._contexts), writes or reads, bool(writes)
+        return call
+
+    def start(self, call: Pending[Any], start: Callable[[Any, int], int]) -> int:
+        code = start(self._on_result, call._context)
+        if code == 0:
+            self.calls[call._context] = call
+        return code
+
+    def enqueue(self, call: Pending[T], start: Callable[[Any, int], int]) -> Pending[T]:
+        """Starts the call. Waits while a queue is full."""
+        code = 0
 
         def has_room() -> bool:
             nonlocal code
-            code = start(self._on_result, context)
-            if code == 0:
-                self.calls[context] = call
+            code = self.start(call, start)
             return code != -abi.TORC_EAGAIN
 
         with self.use():
@@ -272,21 +301,58 @@ class Core:
         self.check(code)
         return call
 
+    def submit(self, start: Callable[[Any, int], int], decode: Callable[[int], T],
+               owner: Resource | None = None) -> Pending[T]:
+        """`start` gets a callback and its context, and `decode` the result's address. Waits while a queue is full."""
+        return self.enqueue(self.new_call(decode, owner), start)
+
+    def submit_in_order(self, call: Pending[T], start: Callable[[int, Any, int], int],
+                        begun: float | None = None) -> Pending[T]:
+        """Submits a call behind the cancelled writes of its keys. `start` first gets the nanoseconds that are left."""
+        since = call._begun if begun is None else begun
+
+        def start_after_queue(callback: object, context: int) -> int:
+            call._deadline = self.deadline(since)
+            return start(call._remaining_ns(), callback, context)
+
+        if not self.order.affects(call._keys):
+            return self.enqueue(call, start_after_queue)
+        call._deadline = self.deadline(since)
+        with self.use():
+            self.order.hold(self, call, lambda: start(call._remaining_ns(), self._on_result, call._context))
+        return call
+
+    def await_cancelled(self, key: bytes) -> None:
+        """Waits until no cancelled write can change the key any more."""
+        def end(_timeout_ns: int, _callback: object, context: int) -> int:
+            self._finish(context, 0)
+            return 0
+
+        if self.order.affects([key]):
+            self.submit_in_order(self.new_call(lambda _: None, reads=[key]), end).wait()
+
     def _finish(self, context: int, address: int) -> None:
         call = self.calls.pop(context, None)
         if call is None:
             return
+        if (now := time.monotonic()) < call._deadline:
+            self._answered = now
         try:
             call._value = call._decode(address)
+            if call._is_write:
+                self.order.note_decided(call)
             call._end()
         except Error as error:
             if call._gets_more_time and self._prolong(call, context, error):
                 return
             if isinstance(error, UnknownOutcome) and call._restart and not call._is_given_up:
                 self._keep_for_settling(call, context, error)
-            if call._is_owed and not isinstance(error, Conflict) and len(self.failures) < FAILURES_KEPT:
-                self.failures[call] = error
-            call._fail(error)
+            self.fail(call, error)
+
+    def fail(self, call: Pending[Any], error: Exception) -> None:
+        if call._is_owed and not isinstance(error, Conflict) and len(self.failures) < FAILURES_KEPT:
+            self.failures[call] = error if isinstance(error, Error) else Refused(str(error))
+        call._fail(error)
 
     def _prolong(self, call: Pending[Any], context: int, error: Error) -> bool:
         """Gives a call another timeout. A write that was sent is settled, so that it takes effect only once."""
@@ -309,7 +375,9 @@ class Core:
         if call._is_write and self.lib.torc_client_settle(self.handle, 1) == 0:
             sequel = self.calls[context] = Pending(self, call._decode, None)
             sequel._restart, sequel._is_write, sequel._is_given_up = call._restart, True, True
+            sequel._context, sequel._keys, sequel._begun = context, call._keys, call._begun
             error._settle = sequel._settle
+            self.order.put_first(sequel)
 
     def _excuse_absence(self) -> None:
         """Calls make no progress while the program does other work, so that must not use up their time."""
@@ -332,10 +400,10 @@ class Core:
         if self.raised:
             raise self.raised.pop(0)
         self.check(count)
-        return count
+        return count + self.order.step(self)
 
     def wake_in(self) -> float:
-        return min(1.0, int(self.lib.torc_client_wake_ns(self.handle)) / 1e9)
+        return min(1.0, self.order.wake_in(), int(self.lib.torc_client_wake_ns(self.handle)) / 1e9)
 
     def sleep(self, seconds: float) -> None:
         poller = select.poll()

@@ -10,21 +10,40 @@ import asyncio
 import contextlib
 import math
 import os
+import time
 from collections.abc import AsyncIterator, Callable
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from . import _abi as abi
 from . import watch as blocking
 from ._abi import Data, Duration
 from ._core import Core, Pending, Steps
 from .client import Item, _create_core, _exists, _expires_at, _expiry_ms, _item, _scan, _submit, _version
-from .errors import Misuse
+from .errors import Misuse, Refused
 from .watch import Event
 
 __all__ = ["Client", "Watch"]
 
 T = TypeVar("T")
 IN_FLIGHT = 256  # calls; well below libtorc's limit, at which a submit would block
+
+
+class _End(asyncio.Future[None]):
+    """What a call's task waits for.
+
+    A cancelled task gets its exception only in the next turn of the loop. By then, the task that cancelled it may have
+    begun another call on the same key. This future learns of the cancellation at once.
+    """
+
+    def __init__(self, call: Pending[Any]) -> None:
+        super().__init__()
+        self._call = call
+
+    def cancel(self, msg: Any = None) -> bool:
+        core = self._call._core
+        was_waiting = super().cancel(msg)
+        core.order.cancel(core, self._call)
+        return was_waiting
 
 
 class _Driver:
@@ -37,8 +56,16 @@ class _Driver:
         self._turns = asyncio.Semaphore(IN_FLIGHT)
         self._polled = asyncio.Event()
         self._timer: asyncio.Handle = self._loop.call_soon(self._poll)
+        self._polls_soon = True
         self._descriptor: int = core.lib.torc_client_fd(core.handle)
         self._loop.add_reader(self._descriptor, self._poll)
+
+    def check_loop(self) -> None:
+        if asyncio.get_running_loop() is not self._loop:
+            raise Misuse("the client belongs to the event loop that connected it: give each loop its own")
+
+    def loop_is_running(self) -> bool:
+        return self._loop.is_running()
 
     def close(self) -> None:
         self._timer.cancel()
@@ -52,12 +79,14 @@ class _Driver:
             self.core.wait(lambda: True, 0)
         finally:
             self._timer = self._loop.call_later(self.core.wake_in(), self._poll)
+            self._polls_soon = False
             self._polled.set()
             self._polled.clear()
 
     def poll_soon(self) -> None:
         """Calls that tasks make in the same turn of the loop share their packets."""
-        if self.core.handle and isinstance(self._timer, asyncio.TimerHandle):
+        if self.core.handle and not self._polls_soon:
+            self._polls_soon = True
             self._timer.cancel()
             self._timer = self._loop.call_soon(self._poll)
 
@@ -75,6 +104,7 @@ class _Driver:
 
     async def run(self, steps: Steps[T]) -> T:
         try:
+            self.check_loop()
             while True:
                 await self.wait(*next(steps))
         except StopIteration as end:
@@ -82,27 +112,38 @@ class _Driver:
         finally:
             steps.close()
 
-    async def call(self, submit: Callable[[], Pending[T] | None]) -> T | None:
-        """A call keeps its turn until it has ended, also if its task is cancelled."""
-        ended = asyncio.Event()
+    async def call(self, submit: Callable[[float], Pending[T]]) -> T:
+        """`submit` gets the time at which the call began.
+
+        A call keeps its turn until it has ended, also if its task is cancelled. Waiting for a turn needs no timer,
+        since the calls that have the turns have earlier deadlines.
+        """
+        self.check_loop()
+        begun = time.monotonic()
         with contextlib.ExitStack() as ending:
             self.calls += 1
-            ending.callback(self._count_end, ended)
+            ending.callback(self._count_end)
+            is_queued = self._turns.locked()
             await self._turns.acquire()
             ending.callback(self._turns.release)
-            pending = submit()
-            if pending is None:
-                return None
+            if is_queued and time.monotonic() >= self.core.deadline(begun):
+                raise Refused(self.core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+            pending = submit(begun)
+            if pending.done:
+                return pending.wait()
+            end = _End(pending)
+            ending.callback(lambda: None if end.done() else end.set_result(None))
             pending._on_done = ending.pop_all().close
             pending._is_owed, pending._restart = False, None  # its task gets the result, and settling would block
-        assert pending is not None
         self.poll_soon()
-        await ended.wait()
+        await end
         return pending.wait()
 
-    def _count_end(self, ended: asyncio.Event) -> None:
+    def _count_end(self) -> None:
         self.calls -= 1
-        ended.set()
+        if self.calls == 0:  # for the end of `async with`
+            self._polled.set()
+            self._polled.clear()
 
 
 class Watch:
@@ -127,7 +168,8 @@ class Watch:
 class Client:
     """Like torc.Client, for any number of tasks of one event loop. It connects in `async with`.
 
-    A block that ends normally waits for the calls of all tasks. A write whose task is cancelled may still take effect.
+    A block that ends normally waits for the calls of all tasks. A write whose task is cancelled takes effect before
+    the later calls of this client on its key, or never.
     """
 
     def __init__(self, seeds: str | None = None, *, bucket: str = "default", timeout: Duration | None = 10,
@@ -158,8 +200,10 @@ class Client:
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         driver = self._driver
+        if driver.loop_is_running():
+            driver.check_loop()
         try:
-            if error is None:
+            if error is None and driver.loop_is_running():
                 await asyncio.sleep(0)  # lets new tasks begin their calls
                 self._connected = None
                 await driver.wait(lambda: driver.calls == 0, math.inf)
@@ -170,7 +214,8 @@ class Client:
     async def _call(self, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
                     argument: int = 0, ttl: Duration | None = None) -> T:
         driver = self._driver
-        return cast(T, await driver.call(lambda: _submit(driver.core, operation, pick, key, value, argument, ttl)))
+        return await driver.call(
+            lambda begun: _submit(driver.core, operation, pick, key, value, argument, ttl, begun=begun))
 
     async def get(self, key: Data) -> bytes | None:
         return (await self.get_item(key)).value
@@ -199,13 +244,13 @@ class Client:
         return _expires_at(key, await self._call(abi.TORC_OPERATION_LOOK, _expiry_ms, key))
 
     async def scan(self, prefix: Data = b"") -> AsyncIterator[bytes]:
-        pieces = _scan(self._driver.core, prefix)
-        while (keys := await self._driver.call(lambda: next(pieces, None))) is not None:
-            for key in keys:
+        for submit in _scan(self._driver.core, prefix):
+            for key in await self._driver.call(submit):
                 yield key
 
     @contextlib.asynccontextmanager
     async def watch(self, key: Data, *, prefix: bool = False, cursor: str | None = None) -> AsyncIterator[Watch]:
         driver = self._driver
+        driver.check_loop()
         with blocking.Watch(driver.core, key, prefix, cursor) as watch:
             yield Watch(driver, await driver.run(watch._beginning()))

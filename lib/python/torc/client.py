@@ -61,31 +61,33 @@ def _create_core(seeds: str | None, timeout: Duration | None, keys: str | os.Pat
 
 
 def _submit(core: Core, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
-            argument: int = 0, ttl: Duration | None = None, waits: bool = True) -> Pending[T]:
+            argument: int = 0, ttl: Duration | None = None, waits: bool = True,
+            begun: float | None = None) -> Pending[T]:
     key, value = abi.encode(key), abi.encode(value)
     call = abi.torc_call(operation=operation, bucket=core.bucket, key=key, key_bytes=len(key), value=value or None,
-                         value_bytes=len(value), argument=argument, timeout_ns=core.timeout_ns,
-                         expiry=abi.expiry(ttl))
+                         value_bytes=len(value), argument=argument, expiry=abi.expiry(ttl))
 
     def decode(address: int) -> T:
         called = abi.torc_called.from_address(address)
         core.expect_done(called.result)
         return pick(called)
 
-    def start(callback: object, context: int) -> int:
+    def start(timeout_ns: int, callback: object, context: int) -> int:
+        call.timeout_ns = timeout_ns
         return int(core.lib.torc_client_call(core.handle, call, callback, context))
 
     with core.use(waits):
-        pending = core.submit(start, decode)
-        pending._restart = start
-        pending._is_write = pending._is_owed = operation < abi.TORC_OPERATION_GET
-        return pending
+        is_write = operation < abi.TORC_OPERATION_GET
+        pending = core.new_call(decode, writes=[key]) if is_write else core.new_call(decode, reads=[key])
+        pending._restart = lambda *ending: start(core.timeout_ns, *ending)
+        pending._is_owed = is_write
+        return core.submit_in_order(pending, start, begun)
 
 
-def _scan(core: Core, prefix: Data) -> Iterator[Pending[list[bytes]]]:
-    """Each call must have ended before the next one is taken."""
+def _scan(core: Core, prefix: Data) -> Iterator[Callable[[float | None], Pending[list[bytes]]]]:
+    """Yields a function that submits the call for the next piece. That must have ended before the next is taken."""
     prefix = abi.encode(prefix)
-    scan = abi.torc_scan(prefix=prefix, prefix_bytes=len(prefix), timeout_ns=core.timeout_ns)
+    scan = abi.torc_scan(prefix=prefix, prefix_bytes=len(prefix))
 
     def decode(address: int) -> list[bytes]:
         piece, key, keys = abi.torc_scanned.from_address(address), abi.torc_scanned_key(), []
@@ -95,10 +97,14 @@ def _scan(core: Core, prefix: Data) -> Iterator[Pending[list[bytes]]]:
         scan.cursor = piece.cursor
         return keys
 
-    while True:
-        yield core.submit(lambda *ending: core.lib.torc_client_scan(core.handle, scan, *ending), decode)
-        if scan.cursor == 0:
-            return
+    def start(timeout_ns: int, callback: object, context: int) -> int:
+        scan.timeout_ns = timeout_ns
+        return int(core.lib.torc_client_scan(core.handle, scan, callback, context))
+
+    undecided = core.order.keys(prefix)
+    yield lambda begun: core.submit_in_order(core.new_call(decode, reads=undecided), start, begun)
+    while scan.cursor != 0:
+        yield lambda begun: core.submit_in_order(core.new_call(decode), start, begun)
 
 
 class Client:
@@ -203,8 +209,8 @@ class Client:
 
     def scan(self, prefix: Data = b"") -> Iterator[bytes]:
         """Yields the keys that begin with `prefix`, in no order. The loop may use the client, and may take any time."""
-        for piece in _scan(self._core, prefix):
-            yield from piece.wait()
+        for submit in _scan(self._core, prefix):
+            yield from submit(None).wait()
 
     # ---- transactions, watches and logs ----
 

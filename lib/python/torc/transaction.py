@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes as c
+from collections.abc import Iterator
 
 from . import _abi as abi
 from ._abi import Data, Duration
@@ -20,6 +21,7 @@ class Transaction(Resource):
 
     def __init__(self, core: Core, may_lock: bool) -> None:
         super().__init__(core, core.lib.torc_tx_rollback)
+        self._written: set[bytes] = set()
         with core.use(waits=True) as client:
             core.check(core.lib.torc_tx_begin(client, self._handle))
             core.resources.add(self)
@@ -41,6 +43,7 @@ class Transaction(Resource):
         try:
             with self._use() as handle:
                 self._check(self._core.lib.torc_tx_drop_writes(handle))
+                self._written.clear()
                 self.commit()
         except Error as error:
             if isinstance(error, Conflict):
@@ -51,6 +54,13 @@ class Transaction(Resource):
         if code == -abi.TORC_ETOOBIG:
             raise ValueError(core.lib.torc_tx_limit_text(core.lib.torc_tx_exceeded(core.handle)).decode())
         core.check(code)
+
+    @contextlib.contextmanager
+    def _writing(self, key: bytes) -> Iterator[c.c_void_p]:
+        self._core.await_cancelled(key)
+        with self._use() as handle:
+            yield handle
+        self._written.add(key)
 
     def get(self, key: Data) -> bytes | None:
         """Returns the value, including this transaction's own writes, or None if there is no such key."""
@@ -67,24 +77,25 @@ class Transaction(Resource):
             core.expect_done(result)
             return None if result.status == abi.TORC_STATUS_NOT_FOUND else c.string_at(result.value, result.value_bytes)
 
+        core.await_cancelled(raw)
         with self._use(waits=True):
             return core.submit(start, decode).wait()
 
     def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
         action = abi.torc_action(verb=abi.TORC_DO_PUT, bucket=self._core.bucket, key=abi.span(key),
                                  value=abi.span(value), expiry=abi.expiry(ttl))
-        with self._use() as handle:
+        with self._writing(abi.encode(key)) as handle:
             self._check(self._core.lib.torc_tx_queue(handle, action, 1))
 
     def delete(self, key: Data) -> None:
         raw = abi.encode(key)
-        with self._use() as handle:
+        with self._writing(raw) as handle:
             self._check(self._core.lib.torc_tx_delete(handle, raw, len(raw)))
 
     def add(self, key: Data, number: int = 1) -> None:
         """Adds to a counter without reading it, and so without a conflict."""
         raw = abi.encode(key)
-        with self._use() as handle:
+        with self._writing(raw) as handle:
             self._check(self._core.lib.torc_tx_add(handle, raw, len(raw), abi.signed(number)))
 
     def commit(self) -> None:
@@ -100,5 +111,10 @@ class Transaction(Resource):
             core.forget(self)
             return code
 
+        def decode(address: int) -> None:
+            core.expect_done(abi.torc_acted.from_address(address))
+
         with self._use(waits=True), contextlib.closing(self):
-            core.submit(start, lambda address: core.expect_done(abi.torc_acted.from_address(address))).wait()
+            for key in self._written:
+                core.await_cancelled(key)
+            core.enqueue(core.new_call(decode, writes=self._written), start).wait()

@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A cancelled write takes effect before the later calls on its keys, or never.
+
+A program cancels a write by cancelling its task, or by an exception that ends its wait. libtorc keeps sending that
+write until its timeout, so later calls on its keys are held back here until it has ended.
+
+If it ends as unknown, a copy may still be on its way, and its keys are *in doubt*. libtorc lets no such copy follow a
+later write (rule S6), but one could follow a read. So a read of such a key first sends a *fence*: a compare-and-set
+that cannot succeed.
+"""
+from __future__ import annotations
+
+import math
+import os
+import time
+from collections import Counter
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _abi as abi
+from .errors import Error, Refused, UnknownOutcome
+
+if TYPE_CHECKING:
+    from ._core import Core, Pending
+
+NO_VERSION = 2**64 - 1  # which no key ever has
+# Refusals of a fence that come from an entry of the log, or that the cancelled write would meet as well.
+FINAL = ("MISMATCH", "FULL", "WRONG_TYPE", "FORBIDDEN", "NO_SERVICE")
+
+
+class Held(NamedTuple):
+    start: Callable[[], int]  # returns libtorc's code
+    fences: dict[bytes, Pending[None]]
+
+
+class Order:
+    """The cancelled writes of one client, and the calls that wait for them."""
+
+    def __init__(self) -> None:
+        self._earlier: dict[int, Pending[Any]] = {}  # writes that libtorc is still sending, by their context
+        self._busy: Counter[bytes] = Counter()  # their keys
+        self._in_doubt: dict[bytes, float] = {}  # since when
+        self._held: dict[Pending[Any], Held] = {}
+
+    def keys(self, prefix: bytes) -> set[bytes]:
+        """Returns the keys with that prefix whose reads have to wait."""
+        return {key for key in (*self._busy, *self._in_doubt) if key.startswith(prefix)}
+
+    def affects(self, keys: Collection[bytes]) -> bool:
+        return bool(self._busy or self._in_doubt) and any(key in self._busy or key in self._in_doubt for key in keys)
+
+    def wake_in(self) -> float:
+        return max(0.0, min(call._deadline for call in self._held) - time.monotonic()) if self._held else math.inf
+
+    def put_first(self, write: Pending[Any]) -> None:
+        """Makes later calls on the keys of this write wait until libtorc has ended it."""
+        if write._context not in self._earlier:
+            self._earlier[write._context] = write
+            self._busy.update(write._keys)
+
+    def cancel(self, core: Core, call: Pending[Any]) -> None:
+        if call in self._held:
+            self._refuse(core, call, Refused("the call was cancelled before it was sent", "STOPPED"))
+        elif call._is_write and not call._is_cancelled:
+            call._is_cancelled = True
+            self.put_first(call)
+            self._earlier[call._context] = call  # also if it settles a write that is there already
+
+    def note_decided(self, write: Pending[Any]) -> None:
+        """Call it for a write that the log has answered. No write that had ended before it began can follow."""
+        for key in write._keys:
+            if self._in_doubt.get(key, math.inf) < write._begun:
+                del self._in_doubt[key]
+
+    def hold(self, core: Core, call: Pending[Any], start: Callable[[], int]) -> None:
+        core.calls[call._context] = call
+        self._held[call] = Held(start, {})
+        self._note_ends(core)
+        self._advance(core, call)
+
+    def step(self, core: Core) -> int:
+        """Call it after each poll. Returns how many held calls have ended."""
+        if not self._earlier and not self._held:
+            return 0
+        process = os.getpid()
+        self._note_ends(core)
+        held = list(self._held)
+        for call in held:
+            if call._process == process:
+                self._advance(core, call)
+            else:
+                del self._held[call]
+        return sum(call.done for call in held)
+
+    def _note_ends(self, core: Core) -> None:
+        process = os.getpid()
+        for context, write in list(self._earlier.items()):
+            if context not in core.calls or write._process != process:
+                self._note_end(write)
+
+    def _note_end(self, write: Pending[Any]) -> None:
+        is_unknown = not write.done or isinstance(write._error, UnknownOutcome)
+        for key in write._keys:
+            if is_unknown and write._is_cancelled:
+                self._in_doubt[key] = time.monotonic()
+            self._busy[key] -= 1
+            if self._busy[key] <= 0:
+                del self._busy[key]
+        del self._earlier[write._context]
+
+    def _refuse(self, core: Core, call: Pending[Any], error: Exception) -> None:
+        del self._held[call]
+        if core.calls.pop(call._context, None):
+            core.fail(call, error)
+
+    def _advance(self, core: Core, call: Pending[Any]) -> None:
+        """Starts a held call if its turn has come, or refuses it if its time is over."""
+        held = self._held[call]
+        if call._gets_more_time and call._restart:
+            call._gets_more_time, call._deadline = False, time.monotonic() + core.timeout
+            held.fences.clear()
+        try:
+            for fence in held.fences.values():
+                if isinstance(fence._error, Error):
+                    raise Refused(f"a cancelled write is still undecided: {fence._error}", fence._error.status)
+            if time.monotonic() >= call._deadline:
+                cause = core.describe(abi.TORC_STATUS_TIMED_OUT)
+                raise Refused(f"a cancelled write is still undecided: {cause}", "TIMED_OUT")
+            if any(key in self._busy for key in call._keys) or not (call._is_write or self._fence(core, call)):
+                return
+            if (code := held.start()) != -abi.TORC_EAGAIN:
+                core.check(code)
+                del self._held[call]
+        except (Refused, ValueError, MemoryError) as error:
+            self._refuse(core, call, error)
+
+    def _fence(self, core: Core, read: Pending[Any]) -> bool:
+        """Sends the fences that a held read still needs. True if all have been answered."""
+        def decode(address: int) -> None:
+            result = abi.torc_called.from_address(address).result
+            if result.outcome != abi.TORC_REFUSED or core.status_name(result.status) not in FINAL:
+                core.expect_done(result)
+
+        fences = self._held[read].fences
+        for key in read._keys:
+            if key not in self._in_doubt or key in fences:
+                continue
+            fence = core.new_call(decode, writes=[key])
+            request = abi.torc_call(operation=abi.TORC_OPERATION_CAS, bucket=core.bucket, key=key, key_bytes=len(key),
+                                    argument=NO_VERSION, timeout_ns=read._remaining_ns())
+            code = core.start(fence, lambda *ending: core.lib.torc_client_call(core.handle, request, *ending))
+            if code == -abi.TORC_EAGAIN:
+                return False
+            core.check(code)
+            fences[key] = fence
+        return all(fence.done for fence in fences.values())
