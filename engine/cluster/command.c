@@ -33,6 +33,7 @@ static const struct layout {
     [COMMAND_TUNE] = {sizeof(struct command_tune), 0, 0, COMMAND_BY_OPERATOR},
     [COMMAND_FILES] = {offsetof(struct command_files, id), sizeof(uint32_t), 1, COMMAND_FILES_MAX},
     [COMMAND_CLASS] = {.bytes = sizeof(struct command_class)},
+    [COMMAND_RETIRE] = {.bytes = sizeof(struct command_retire)},
     [COMMAND_SETTINGS] = {.bytes = sizeof(struct command_settings)},
     [COMMAND_BUCKET] = {.bytes = sizeof(struct command_bucket)},
     [COMMAND_ACCOUNT] = {.bytes = sizeof(struct command_account)},
@@ -304,6 +305,8 @@ uint16_t command_level(const void *command)
         return LEVEL_0_5;
     case COMMAND_ORDER:
         return LEVEL_0_3;
+    case COMMAND_RETIRE:
+        return LEVEL_0_6;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
     case COMMAND_RESET:

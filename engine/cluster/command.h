@@ -56,6 +56,7 @@ enum command_type {
     COMMAND_LOCATE = 31,    /* as MOVE, with IPv6 addresses and racks */
     COMMAND_DIVIDE = 36,    /* a class is to have more partitions, or one division goes on */
     COMMAND_LOGS = 40,      /* steps of chains that follow from recovered logs */
+    COMMAND_RETIRE = 42,    /* a class without buckets gives up its replicas */
     COMMAND_ERA = 44,       /* the versions of a partition have reached another era */
     COMMAND_ORDER = 46,     /* chains pause, or go on in another order */
     COMMAND_LOSS_TIME = 48, /* when data was last given up */
@@ -296,7 +297,7 @@ static_assert(sizeof(struct command_tune) == 16, "tune");
  */
 struct COMMAND_PACKED command_class {
     struct command_head head;
-    uint16_t number;     /* that it is to have: the next free one */
+    uint16_t number;     /* that it is to have: the next free one, or that of a retired class */
     uint8_t replicas;    /* N */
     uint8_t hash;        /* enum torc_hash */
     uint32_t partitions; /* Q */
@@ -308,6 +309,12 @@ struct COMMAND_PACKED command_class {
     char service[COMMAND_NAME]; /* its name, with a terminating 0 */
 };
 static_assert(sizeof(struct command_class) == 64, "class");
+
+struct COMMAND_PACKED command_retire {
+    struct command_head head;
+    uint64_t class_number;
+};
+static_assert(sizeof(struct command_retire) == 16, "retire");
 
 enum command_settings_step {
     COMMAND_SETTINGS_BEGIN = 1,   /* from an operator: the settings that the class is to get */

@@ -115,7 +115,7 @@ struct continuation continuation_decide(
     const bool has_all_reports = logs.silent == STATE_NO_SLOT;
     const bool is_accepted = (state->chain[place].flags & STATE_CHAIN_RESET) != 0;
     const bool seeks = state_seeks_copy(state, place);
-    const uint8_t on_loss = state_class_of(state, place)->on_loss;
+    const uint8_t on_loss = state_on_loss(state, place);
 
     if (logs.useless != NULL)
         return take(next, COMMAND_STRIKE, logs.useless);

@@ -186,6 +186,10 @@ static void dispatch_chains(struct state *state, const void *command, struct sta
         state_apply_lag(state, command, result);
     else if (command_type(command) == COMMAND_LOSS_TIME)
         state_apply_loss_time(state, command, result);
+    else if (command_type(command) == COMMAND_CLASS)
+        state_apply_class(state, command, result);
+    else if (command_type(command) == COMMAND_RETIRE)
+        state_apply_retire(state, command, result);
     else
         state_apply_reset(state, command, result);
 }
@@ -229,10 +233,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_LAG:
     case COMMAND_LOSS_TIME:
     case COMMAND_RESET:
-        dispatch_chains(state, command, result);
-        break;
     case COMMAND_CLASS:
-        state_apply_class(state, command, result);
+    case COMMAND_RETIRE:
+        dispatch_chains(state, command, result);
         break;
     case COMMAND_CLOCK:
     case COMMAND_FILES:
@@ -391,6 +394,7 @@ static bool chain_sound(const struct state *state, uint32_t place)
         (is_reset && chain->length > 0 && chain->restarted == 0 && chain->former.count == 0) ||
         (chain->former.count > 0 && !state_is_read_only(state, place)) ||
         (chain->leaver != 0 && chain->length < 2) ||
+        (state_is_retired(state, place) && (is_reset || state_holders_of(state, place) > 0)) ||
         (state_seeks_copy(state, place) && state_full_up(state, place) > 0) ||
         (state_is_paused(state, place) && chain->joined != 0))
         return false;

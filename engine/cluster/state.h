@@ -8,7 +8,7 @@
  *   state.c          apply; form                 state_chains.c   steps of chains, and chains whose
  *   state_image.c    snapshots, digest                            members come and go
  *   state_holders.c  who has every committed write, and which chains are read-only
- *   state_classes.c  classes, and their first chains
+ *   state_classes.c  classes, their first chains, and their retirement
  *   state_settings.c replicas, durability and on_loss that change
  *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
@@ -244,8 +244,24 @@ struct state_result {
 const struct ring_class *state_class_of(const struct state *state, uint32_t place);
 const struct ring_class *state_class(const struct state *state, uint32_t number);
 
-/* Why such a class cannot be added, for the operator; NULL: it can. Ignores the class's number,
- * `first`, and its limits of sessions and logs. */
+/* The class with that number; NULL if there is none, or it is retired. */
+const struct ring_class *state_live_class(const struct state *state, uint32_t number);
+
+/* True if the chain's class is retired. Such a chain has no members, and lacks none. */
+static inline bool state_is_retired(const struct state *state, uint32_t place)
+{
+    return place >= state->class[0].partitions &&
+           ring_class_is_retired(state_class_of(state, place));
+}
+
+/* True if the class has a bucket, even a removed one whose keys are being cleared. */
+bool state_class_has_keys(const struct state *state, uint16_t class);
+
+/* The enum ring_on_loss that is in force for a chain. */
+uint8_t state_on_loss(const struct state *state, uint32_t place);
+
+/* Why such a class cannot be added, for the operator; NULL: it can. With the number of a retired
+ * class, it is to replace that one. Ignores `first`, and the limits of sessions and logs. */
 const char *state_class_fault(const struct state *state, const struct ring_class *class);
 
 /* The bucket of that name that serves; NULL: there is none. */
@@ -475,8 +491,7 @@ static inline bool state_may_restart(const struct state *state, uint32_t place)
 static inline bool state_may_revive(const struct state *state, uint32_t place)
 {
     return state_holders_of(state, place) == 0 && !state_may_restart(state, place) &&
-           (state_seeks_copy(state, place) ||
-               state_class_of(state, place)->on_loss == RING_ON_LOSS_SALVAGE);
+           (state_seeks_copy(state, place) || state_on_loss(state, place) == RING_ON_LOSS_SALVAGE);
 }
 
 /* The position of a slot among the full members of a chain, or -1. */
@@ -494,6 +509,9 @@ bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t sl
 
 /* The number of copies that a chain of the class must keep when one of its members stops. */
 unsigned state_copies_to_stop(const struct state *state, const struct ring_class *class);
+/* H2: true for a class whose loss the operator has accepted, and whose chains could not spare a
+ * member even if they were complete. Waiting would never make a stop safer for it. */
+bool state_class_is_expendable(const struct state *state, const struct ring_class *class);
 /* True if a full member that is about to stop may leave the chain to the others. */
 bool state_may_leave(const struct state *state, uint32_t place, uint16_t slot);
 /* The number of chains that such a member can leave, those that it joins included. With
@@ -501,8 +519,10 @@ bool state_may_leave(const struct state *state, uint32_t place, uint16_t slot);
 enum state_leaving { STATE_LEAVES_NOW, STATE_LEAVES_SOON };
 uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_leaving when);
 
-/* The number of the member's replicas. Joins count, and so do its copies as a former member of
- * chains that wait. */
+/* True if the member has a replica of the chain. A join counts, and so does its copy as a former
+ * member of a chain that waits. */
+bool state_has_replica(const struct state *state, uint32_t place, uint16_t slot);
+/* The number of these replicas. */
 uint32_t state_replicas_of(const struct state *state, uint16_t slot);
 /* state_replicas_of for all slots, into replicas[slots], in one pass over the chains. */
 void state_count_replicas(const struct state *state, uint32_t *replicas);

@@ -28,6 +28,26 @@ const struct ring_bucket *state_bucket_in(
     return NULL;
 }
 
+bool state_class_has_keys(const struct state *state, uint16_t class)
+{
+    for (uint16_t i = 0; i < state->buckets; i++)
+        if (state->bucket[i].class == class)
+            return true;
+    return false;
+}
+
+/* A chain that has only removed buckets waits for no operator. It still takes a stale copy, whose
+ * commit records may decide writes in other buckets. */
+uint8_t state_on_loss(const struct state *state, uint32_t place)
+{
+    const struct ring_class *class = state_class_of(state, place);
+    const bool salvages = state->level >= LEVEL_0_6 && class->on_loss == RING_ON_LOSS_WAIT &&
+                          class->number != 0 && !ring_class_is_retired(class) &&
+                          state_bucket_in(state, class->number, NULL) == NULL &&
+                          state_class_has_keys(state, class->number);
+    return salvages ? RING_ON_LOSS_SALVAGE : class->on_loss;
+}
+
 /* True, and the command is refused, if only one of two buckets in a class would evict keys. A vnode
  * does not know its buckets, so it could not tell which keys may go. */
 static bool is_mixed(const struct state *state, uint16_t class, const struct ring_bucket *bucket,
@@ -79,7 +99,8 @@ bool state_buckets_sound(const struct state *state)
     for (uint16_t i = 0; i < state->buckets; i++) {
         const struct ring_bucket *bucket = &state->bucket[i];
         if (!ring_bucket_order_is_sound(bucket) || ring_bucket_level(bucket) > state->level ||
-            bucket->class >= RING_CLASSES_MAX)
+            bucket->class >= RING_CLASSES_MAX ||
+            ring_class_is_retired(&state->class[bucket->class]))
             return false;
         if (bucket->state != RING_BUCKET_SERVES)
             continue;
@@ -162,7 +183,7 @@ void state_apply_bucket(
         return;
     }
     const char *fault = ring_bucket_fault(&command->bucket);
-    if (fault != NULL || state_class(state, command->bucket.class) == NULL) {
+    if (fault != NULL || state_live_class(state, command->bucket.class) == NULL) {
         state_refuse(result, TORC_STATUS_INVALID, "%s",
             fault != NULL ? fault : "there is no class of that number");
         return;

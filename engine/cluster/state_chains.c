@@ -166,12 +166,17 @@ void state_isolate(
     }
 }
 
+bool state_has_replica(const struct state *state, uint32_t place, uint16_t slot)
+{
+    return state_position(state, place, slot) >= 0 || state_is_joiner(state, place, slot) ||
+           (state_is_former(state, place, slot) && state_full_up(state, place) == 0);
+}
+
 uint32_t state_replicas_of(const struct state *state, uint16_t slot)
 {
     uint32_t count = 0;
     for (uint32_t p = 0; p < state->places; p++)
-        count += state_position(state, p, slot) >= 0 || state_is_joiner(state, p, slot) ||
-                 (state_is_former(state, p, slot) && state_full_up(state, p) == 0);
+        count += state_has_replica(state, p, slot);
     return count;
 }
 
@@ -210,6 +215,16 @@ unsigned state_copies_to_stop(const struct state *state, const struct ring_class
         possible += state->member[i].state != STATE_FREE && !state->member[i].is_witness;
     const unsigned half = (possible + 1) / 2;
     return half > class->min_members ? half : class->min_members;
+}
+
+bool state_class_is_expendable(const struct state *state, const struct ring_class *class)
+{
+    if (class->on_loss != RING_ON_LOSS_EMPTY ||
+        class->replicas > state_copies_to_stop(state, class))
+        return false;
+    /* With several replicas, a stop loses nothing, but writes wait. Only a cache can bear that. */
+    const struct ring_bucket *bucket = state_bucket_in(state, class->number, NULL);
+    return class->replicas == 1 || bucket == NULL || ring_bucket_evicts(bucket);
 }
 
 /* True if a member that is about to stop may leave the chain once it has `more` full members than
@@ -304,7 +319,8 @@ void state_apply_reset(
     bool changed = false;
     for (uint32_t p = first; p < state->places && state_name_of(state, p) <= reset->last; p++) {
         struct state_chain *chain = &state->chain[p];
-        if (!state->claimed || !reset_concerns(state, p, reset->head.count))
+        if (!state->claimed || state_is_retired(state, p) ||
+            !reset_concerns(state, p, reset->head.count))
             continue;
         if (chain->epoch > reset->epoch) {
             changed = true;
@@ -358,7 +374,8 @@ static bool step_fits(
     const struct state *state, const struct command_step *step, uint64_t named_epoch)
 {
     if (step->partition >= state->places || step->slot >= state->slots ||
-        state->chain[step->partition].epoch != named_epoch)
+        state->chain[step->partition].epoch != named_epoch ||
+        state_is_retired(state, step->partition))
         return false;
     const struct state_member *member = &state->member[step->slot];
     bool leaves =

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Classes of partitions: which there are, where the chains of each lie, and their first members.
+ * A class without buckets is retired, and a later class may take its number (rule 20).
  */
 #include <string.h>
 
@@ -10,6 +11,12 @@
 const struct ring_class *state_class(const struct state *state, uint32_t number)
 {
     return number < state->classes ? &state->class[number] : NULL;
+}
+
+const struct ring_class *state_live_class(const struct state *state, uint32_t number)
+{
+    const struct ring_class *class = state_class(state, number);
+    return class != NULL && !ring_class_is_retired(class) ? class : NULL;
 }
 
 const struct ring_class *state_class_of(const struct state *state, uint32_t place)
@@ -165,6 +172,27 @@ void state_apply_claim(
 
 /* ---- a class more ---- */
 
+static const struct ring_class *retired_class(const struct state *state, uint32_t number)
+{
+    const struct ring_class *class = state_class(state, number);
+    return class != NULL && ring_class_is_retired(class) ? class : NULL;
+}
+
+/* Lets the chains begin in the next epoch, without members. They keep only their ranges of hashes,
+ * so no earlier log or stale copy counts for them. */
+static void clear_chains(struct state *state, const struct ring_class *class)
+{
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        struct state_chain *chain = &state->chain[p];
+        *chain = (struct state_chain){.epoch = state->epoch + 1,
+            .begun = state->claimed ? state->epoch + 1 : 0,
+            .lost = STATE_NO_SLOT,
+            .parent = class->divisions != 0 ? chain->parent : 0,
+            .range = class->divisions != 0 ? chain->range : 0};
+        memset(state_replicas(state, p), 0, state->stride * sizeof *state->replica);
+    }
+}
+
 /* The class that a command describes. */
 static struct ring_class class_of(const struct state *state, const struct command_class *command)
 {
@@ -182,6 +210,13 @@ static struct ring_class class_of(const struct state *state, const struct comman
     class.stage = class.replicas_wanted = 0;
     memcpy(class.service, command->service, sizeof class.service);
     class.revision = state_revision(state, class.service);
+    const struct ring_class *retired = retired_class(state, command->number);
+    if (retired != NULL) {
+        class.number = retired->number;
+        class.first = retired->first;
+        class.divisions = retired->divisions;
+        class.loss_epoch = retired->loss_epoch; /* a change would abort locking transactions */
+    }
     return class;
 }
 
@@ -204,11 +239,15 @@ const char *state_class_fault(const struct state *state, const struct ring_class
         return "min_members must be from 1 to the number of replicas";
     if (class->kv_blocks == 0)
         return "the memory limit of the partitions must not be 0";
-    if (state->classes == RING_CLASSES_MAX)
+    const struct ring_class *retired = retired_class(state, class->number);
+    if (retired != NULL &&
+        (class->partitions != retired->partitions || class->hash != retired->hash))
+        return "a retired class keeps its partitions and its hash";
+    if (retired == NULL && state->classes == RING_CLASSES_MAX)
         return "the cluster has 64 groups of buckets with partitions of their own, the maximum: "
                "use the settings of an existing bucket";
     if (class->replicas > state->replicas_max ||
-        class->partitions > state->places_max - state->places)
+        (retired == NULL && class->partitions > state->places_max - state->places))
         return "the cluster would have too many partitions: ask for fewer with --partitions";
     return NULL;
 }
@@ -223,21 +262,51 @@ void state_apply_class(
     if (fault == NULL && state->claimed && up == 0)
         fault = "no member is up that could hold partitions";
     if (fault != NULL) {
-        result->too_large = class.partitions > state->places_max - state->places;
+        result->too_large = command->number == state->classes &&
+                            class.partitions > state->places_max - state->places;
         state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }
-    if (command->number != state->classes) {
+    if (command->number != class.number) {
         state_refuse(result, TORC_STATUS_MISMATCH,
             "another bucket got partitions at the same time: try again");
         return;
     }
-    TORC_ASSERT(state->classes < RING_CLASSES_MAX && class.first == state->places);
-    state->class[state->classes++] = class;
-    state->places += class.partitions;
-    for (uint32_t p = class.first; p < state->places; p++)
-        state->chain[p] = (struct state_chain){.epoch = state->epoch + 1, .lost = STATE_NO_SLOT};
+    if (class.number == state->classes) {
+        TORC_ASSERT(state->classes < RING_CLASSES_MAX && class.first == state->places);
+        state->classes++;
+        state->places += class.partitions;
+    }
+    state->class[class.number] = class;
+    clear_chains(state, &class);
     if (state->claimed)
         claim_class(state, &class, slot, up, true, result);
     result->ring = true;
+}
+
+/* ---- a class less ---- */
+
+void state_apply_retire(
+    struct state *state, const struct command_retire *command, struct state_result *result)
+{
+    const uint16_t number = (uint16_t)command->class_number;
+    if (state->level < LEVEL_0_6 || !state->claimed || number == 0 ||
+        command->class_number >= state->classes || state_live_class(state, number) == NULL ||
+        state_class_has_keys(state, number)) {
+        state_refuse(result, TORC_STATUS_MISMATCH, "the class is in use, or does not exist");
+        return;
+    }
+    /* The weakest settings demand nothing of the members, such as logs or a second node. */
+    struct ring_class *class = &state->class[number];
+    class->kv_blocks = 0;
+    class->min_members = class->replicas = 1;
+    class->stage = class->replicas_wanted = 0;
+    class->durability = RING_DURABILITY_MEMORY;
+    class->on_loss = RING_ON_LOSS_WAIT;
+    state->divide_above[number] = 0;
+    if (state->division.class == number)
+        state->division = (struct state_division){0};
+    clear_chains(state, class);
+    result->ring = true;
+    TORC_ASSERT(ring_class_is_retired(class) && state_division_sound(state));
 }

@@ -123,7 +123,7 @@ bool state_goal_is_answered(
     const struct state *state, const struct command_divide *command, struct state_result *result)
 {
     const struct state_division *division = &state->division;
-    const struct ring_class *class = state_class(state, command->class_number);
+    const struct ring_class *class = state_live_class(state, command->class_number);
     if (class == NULL || !state->claimed)
         state_refuse(result, TORC_STATUS_NOT_FOUND,
             "the cluster has no such partitions: torc ring shows those that it has");
@@ -284,7 +284,7 @@ static bool step_fits(const struct state *state, const struct command_divide *co
 static void above_apply(
     struct state *state, const struct command_divide *command, struct state_result *result)
 {
-    if (command->class_number >= state->classes) {
+    if (state_live_class(state, command->class_number) == NULL) {
         state_refuse(result, TORC_STATUS_NOT_FOUND, "the cluster has no such partitions");
         return;
     }

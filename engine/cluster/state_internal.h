@@ -148,6 +148,8 @@ void state_apply_reset(
     struct state *state, const struct command_reset *reset, struct state_result *result);
 void state_apply_class(
     struct state *state, const struct command_class *command, struct state_result *result);
+void state_apply_retire(
+    struct state *state, const struct command_retire *command, struct state_result *result);
 void state_apply_claim(
     struct state *state, const struct command_head *claim, struct state_result *result);
 void state_apply_account(

@@ -23,7 +23,7 @@ static void keep_quotas(struct state *state)
 void state_apply_quota(
     struct state *state, const struct command_quota *command, struct state_result *result)
 {
-    if (command->class_number >= state->classes || command->kv_blocks == 0) {
+    if (state_live_class(state, command->class_number) == NULL || command->kv_blocks == 0) {
         state_refuse(result, TORC_STATUS_INVALID, "no class has that number, or the quota is 0");
         return;
     }

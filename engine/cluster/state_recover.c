@@ -31,7 +31,8 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
     state->changes++;
     for (uint32_t p = 0; p < state->places; p++) {
         state->chain[p].epoch = state->epoch;
-        state_count_loss(state, p, STATE_LOSS_FORCED);
+        if (!state_is_retired(state, p))
+            state_count_loss(state, p, STATE_LOSS_FORCED);
     }
     if (state->division.phase == RING_DIVISION_PREPARES) /* as with any new chain epoch */
         state->division.phase = RING_DIVISION_NONE;

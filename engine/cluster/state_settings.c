@@ -138,7 +138,7 @@ static void stage_advance(
 void state_apply_settings(
     struct state *state, const struct command_settings *command, struct state_result *result)
 {
-    if (command->class_number >= state->classes) {
+    if (state_live_class(state, command->class_number) == NULL) {
         state_refuse(result, TORC_STATUS_NOT_FOUND, "no class has that number");
         return;
     }

@@ -193,7 +193,7 @@ static bool is_growing(const struct membership *m, uint8_t wanted)
     if (!m->config.start_alone || wanted < state->class[0].min_members)
         return false;
     for (uint32_t p = 0; p < state->places; p++)
-        if (state_full_up(state, p) < wanted &&
+        if (!state_is_retired(state, p) && state_full_up(state, p) < wanted &&
             state_full_up(state, p) < state_class_of(state, p)->replicas)
             return true;
     return false;

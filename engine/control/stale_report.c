@@ -20,7 +20,8 @@ static uint64_t subject_of(const struct state *state)
 {
     uint64_t hash = 0;
     for (uint32_t p = 0; p < state->places && state->level >= LEVEL_0_4; p++)
-        if (state_full_up(state, p) == 0 && !state_may_restart(state, p))
+        if (state_full_up(state, p) == 0 && !state_may_restart(state, p) &&
+            !state_is_retired(state, p))
             hash = hash_pair(hash, p, state->chain[p].epoch);
     for (uint16_t i = 0; i < state->slots && hash != 0; i++)
         if (state->member[i].state == STATE_UP)

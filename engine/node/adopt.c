@@ -353,6 +353,14 @@ static void adopt_chain(
         return;
     }
     worker->seen_epoch[place] = ring->chain_epoch[place];
+    /* Rule 20: nobody needs the data of a retired class. But a node that starts replays old rings,
+     * and its logs may be those of a later class with the same number. */
+    if (vnode != VNODE_NONE && ring_class_is_retired(ring_class_of(ring, place)) &&
+        set->chains.cold[vnode].begun < ring->chain_begun[place]) {
+        worker_forget_log(worker, vnode);
+        vnode_leave_chain(set, vnode);
+        return;
+    }
     /* Rule 10c: an operator has given up the writes that only this copy has. */
     const bool is_discarded = copy != VNODE_NONE && set->vnode[copy].is_ahead && !is_ahead &&
                               stale_rank(set, place) != STALE_LAST;

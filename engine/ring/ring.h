@@ -165,6 +165,13 @@ struct ring_class {
     const struct ring_branch *branch; /* [partitions] in a ring, if the class is divided */
 };
 
+/* Rule 20: true for a class that has no bucket and no replicas any more. Only such a class has no
+ * quota. */
+static inline bool ring_class_is_retired(const struct ring_class *class)
+{
+    return class->number != 0 && class->kv_blocks == 0;
+}
+
 static inline bool ring_class_is_moving_to_disk(const struct ring_class *class)
 {
     return class->stage == RING_STAGE_LOGS_WRITTEN || class->stage == RING_STAGE_LOGS_AWAITED;

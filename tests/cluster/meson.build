@@ -32,6 +32,8 @@ foreach name : ['increments', 'lag_return', 'selective_restore', 'log', 'log_che
   test('cluster-' + name, executable('test-' + name.replace('_', '-'), name + '_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
     args: name, suite: ['cluster'] + (name == 'lag_return' ? ['slow'] : []), timeout: 120)
 endforeach
+test('cluster-retire', executable('test-retire', 'retire_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'retire', suite: 'cluster', timeout: 120)
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'open_client', suite: 'cluster', timeout: 120)
 test('cluster-trips', executable('test-trips', 'trips_test.c', link_args: '-Wl,--wrap=torc_client_create',

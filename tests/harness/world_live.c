@@ -265,7 +265,8 @@ static bool has_homeless_replica(const struct membership *m)
 {
     const struct state *state = &m->state;
     for (uint32_t p = 0; p < state->places; p++) {
-        bool is_homeless = state->chain[p].length < state_class_of(state, p)->replicas;
+        bool is_homeless = !state_is_retired(state, p) &&
+                           state->chain[p].length < state_class_of(state, p)->replicas;
         unsigned others = 0;
         for (uint16_t slot = 0; slot < state->slots; slot++) {
             if (state->member[slot].state != STATE_UP || state->member[slot].is_witness ||
@@ -352,6 +353,8 @@ static uint16_t replicas_of(const struct state *state, uint32_t place)
 {
     const uint16_t members = state_data_members(state);
     const uint16_t replicas = state_class_of(state, place)->replicas;
+    if (state_is_retired(state, place))
+        return 0;
     return replicas < members ? replicas : members;
 }
 

@@ -158,6 +158,14 @@ static void order_as_first(const struct membership *m, struct wire_admin *admin)
     memcpy(admin->bucket, &bucket, sizeof bucket);
 }
 
+static void note_removal(struct membership *m, const struct ring_bucket *asked)
+{
+    const struct ring_bucket *bucket =
+        ring_bucket_fault(asked) == NULL ? state_bucket_named(&m->state, asked->name) : NULL;
+    if (bucket != NULL)
+        retire_note_use(m, bucket->class);
+}
+
 /* Refuses settings that this release does not support, instead of ignoring them. */
 bool bucket_request_answered(
     struct membership *m, const struct operator_request *to, struct wire_admin *admin)
@@ -172,6 +180,8 @@ bool bucket_request_answered(
     if (admin->first == WIRE_BUCKET_CREATE && row.partitions == 0)
         order_as_first(m, admin);
     memcpy(&bucket, admin->bucket, sizeof bucket);
+    if (admin->first == WIRE_BUCKET_REMOVE)
+        note_removal(m, &bucket);
     if ((row.needs | row.cell_bits | row.divisions) != 0 || row.loss_epoch != 0 ||
         memchr(row.service, 0, sizeof row.service) == NULL)
         fault = "this release does not know one of the requested settings: update the nodes, or "

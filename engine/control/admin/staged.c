@@ -141,7 +141,7 @@ static bool target_is_complete(const struct membership *m)
     for (uint32_t p = 0; p < m->state.places; p++) {
         const struct plan_chain *chain = &m->staged.target[p];
         if (chain->length < state_class_of(&m->state, p)->replicas &&
-            chain->length < m->staged.report.usable)
+            chain->length < m->staged.report.usable && !state_is_retired(&m->state, p))
             return false;
         for (unsigned i = 0; i < chain->length; i++)
             if (m->staged.member[chain->member[i]].flags != 0)

@@ -97,6 +97,10 @@ static bool take_off(struct membership *m, struct quota_fit_member *member,
         .replicas = class->replicas,
         .members = m->state.slots,
         .member = able};
+    if (ring_class_is_retired(class)) {
+        memset(share, 0, in.members * sizeof *share);
+        return true;
+    }
     for (uint16_t i = 0; i < in.members; i++) {
         able[i] = member[i];
         if (member[i].workers != 0 && !services_suffice(m, i, class))
@@ -283,6 +287,8 @@ static bool takes_class(struct membership *m, const struct ring_class *class, ui
 static uint32_t slots_taken(const struct ring_class *class, uint32_t workers)
 {
     const uint32_t each = class->partitions / workers + 1;
+    if (ring_class_is_retired(class))
+        return 0;
     return workers * (each < class->partitions ? each : class->partitions);
 }
 
@@ -290,7 +296,8 @@ const char *capacity_restart_advice(const struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.classes; i++) {
         const struct ring_class *class = &m->state.class[i];
-        if (class->replicas == 1 && class->durability != RING_DURABILITY_DISK)
+        if (class->replicas == 1 && class->durability != RING_DURABILITY_DISK &&
+            !ring_class_is_retired(class))
             return "restart them one after the other, each while drained";
     }
     return "restart them one after the other";

@@ -27,12 +27,16 @@ bool class_is_such(const struct membership *m, uint16_t number, const struct rin
 }
 
 /* True if a new bucket can share this class. */
-static bool suits(const struct membership *m, const struct ring_class *class,
+static bool suits(struct membership *m, const struct ring_class *class,
     const struct ring_class *wanted, const char *service)
 {
     const struct ring_bucket *has = state_bucket_in(&m->state, class->number, NULL);
-    if (!class_is_such(m, class->number, wanted, service) ||
+    if (ring_class_is_retired(class) || !class_is_such(m, class->number, wanted, service) ||
         (class->stage | class->replicas_wanted) != 0)
+        return false;
+    /* A class of another size will be retired, so the bucket need not make do with it. */
+    if (has == NULL && class->partitions != wanted->partitions && m->state.level >= LEVEL_0_6 &&
+        retire_may_append(m, wanted->partitions))
         return false;
     if (wanted->evicts)
         return has == NULL && class->number != 0;
@@ -51,14 +55,57 @@ static bool knows_fullest(struct membership *m)
     return capacity_all_reported_since(m, *asked_ns);
 }
 
+/* Gives a new class its number. If that is a retired one, the class gets those partitions, and its
+ * memory is spread over them. */
+static struct ring_class with_number(
+    struct membership *m, const struct ring_class *wanted, const char *service)
+{
+    const struct ring_class *retired = retire_choose(m, wanted, service);
+    struct ring_class class = *wanted;
+    class.number = m->state.classes;
+    text_print(class.service, sizeof class.service, "%s", service);
+    if (retired == NULL)
+        return class;
+    const uint64_t all = (uint64_t)wanted->kv_blocks * wanted->partitions;
+    const uint64_t each = (all + retired->partitions - 1) / retired->partitions;
+    class.number = retired->number;
+    class.partitions = retired->partitions;
+    class.kv_blocks = each < UINT32_MAX ? (uint32_t)each : UINT32_MAX;
+    return class;
+}
+
+/* What stands against a new class, for the operator; NULL: nothing. */
+static const char *new_class_fault(
+    struct membership *m, const struct ring_class *class, const char *service)
+{
+    const char *fault = state_class_fault(&m->state, class);
+    if (fault == NULL && class->number == m->state.classes &&
+        !retire_may_append(m, class->partitions))
+        fault = "a node has memory for too few partitions: give all nodes the same "
+                "cluster.partitions, or ask for fewer with --partitions";
+    if (fault == NULL)
+        fault = services_fault(m, service);
+    if (fault == NULL && class->durability == RING_DURABILITY_DISK && !m->leader.has_logs)
+        fault = capacity_slots_fault(m, class);
+    if (fault == NULL)
+        fault = capacity_class_fault(m, class);
+    if (fault == NULL && quotas_have_borrower(m) && !quotas_admit_class(m, class))
+        fault = borrowed;
+    return fault;
+}
+
 enum class_answer class_choose(struct membership *m, const struct ring_class *wanted,
     const char *service, uint16_t *number, const char **why)
 {
     *why = NULL;
     for (uint16_t i = 0; i < m->state.classes; i++) {
         *number = i;
-        if (suits(m, &m->state.class[i], wanted, service))
-            return CLASS_EXISTS;
+        if (!suits(m, &m->state.class[i], wanted, service))
+            continue;
+        retire_note_use(m, i);
+        /* The command that is under way may be the one that retires it. */
+        const bool may_retire = m->state.level >= LEVEL_0_6 && !state_class_has_keys(&m->state, i);
+        return may_retire && m->consensus.inflight != 0 ? CLASS_PENDING : CLASS_EXISTS;
     }
     if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
         !capacity_is_known(m) || !services_are_known(m, service) || !knows_fullest(m))
@@ -66,30 +113,24 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (quotas_have_borrower(m) && !quotas_are_settled(m))
         return CLASS_PENDING; /* a new leader does not know yet what chains use */
     m->capacity.class_asked_ns = 0;
-    *why = state_class_fault(&m->state, wanted);
-    if (*why == NULL && wanted->partitions + m->state.places > divide_places(m))
-        *why = "a node has memory for too few partitions: give all nodes the same "
-               "cluster.partitions, or ask for fewer with --partitions";
-    if (*why == NULL)
-        *why = services_fault(m, service);
-    if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && !m->leader.has_logs)
-        *why = capacity_slots_fault(m, wanted);
-    if (*why == NULL)
-        *why = capacity_class_fault(m, wanted);
-    if (*why == NULL && quotas_have_borrower(m) && !quotas_admit_class(m, wanted))
-        *why = borrowed;
-    if (*why != NULL)
+    const struct ring_class class = with_number(m, wanted, service);
+    const char *fault = new_class_fault(m, &class, service);
+    if (fault != NULL && retire_is_near(m))
+        return CLASS_PENDING;
+    *why = fault;
+    if (fault != NULL)
         return CLASS_REFUSED;
+    retire_note_use(m, class.number);
     struct command_class command = {.head = command_head(COMMAND_CLASS, 0),
-        .number = m->state.classes,
+        .number = class.number,
         .replicas = wanted->replicas,
         .hash = wanted->hash,
-        .partitions = wanted->partitions,
-        .kv_blocks = wanted->kv_blocks,
+        .partitions = class.partitions,
+        .kv_blocks = class.kv_blocks,
         .durability = wanted->durability,
         .on_loss = (uint8_t)(1 + wanted->on_loss),
         .min_members = (uint8_t)wanted->min_members};
-    text_print(command.service, sizeof command.service, "%s", service);
+    memcpy(command.service, class.service, sizeof command.service);
     (void)consensus_propose(m, &command);
     return CLASS_PENDING;
 }
@@ -111,15 +152,6 @@ enum class_answer class_check_room(struct membership *m, uint16_t number, const 
         return CLASS_PENDING;
     *why = too_little;
     return CLASS_REFUSED;
-}
-
-/* True if the class has a bucket, even a removed one whose keys are being cleared. */
-static bool has_keys(const struct membership *m, uint16_t number)
-{
-    bool has = false;
-    for (uint16_t i = 0; i < m->state.buckets; i++)
-        has |= m->state.bucket[i].class == number;
-    return has;
 }
 
 /* What stands against so much memory for each vnode of a class, for the operator; NULL: nothing. */
@@ -151,7 +183,8 @@ enum class_answer class_resize(
     if (blocks == class->kv_blocks)
         return CLASS_EXISTS;
     if (!m->leader.leading || m->consensus.inflight != 0 || !capacity_is_known(m) ||
-        (state_bucket_in(&m->state, number, NULL) == NULL && has_keys(m, number)))
+        (state_bucket_in(&m->state, number, NULL) == NULL &&
+            state_class_has_keys(&m->state, number)))
         return CLASS_PENDING;
     if (blocks > class->kv_blocks && quotas_have_borrower(m) && !quotas_are_settled(m))
         return CLASS_PENDING; /* a new leader does not know yet what chains use */

@@ -254,6 +254,21 @@ static void comparison_end(
     digests->look_ns = 0;
 }
 
+void digests_forget_class(struct membership *m, const struct ring_class *class)
+{
+    struct digests *digests = &m->digests;
+    for (uint32_t i = digests->count; i-- > 0;)
+        if (state_class_of(&m->state, digests->running[i].place) == class)
+            comparison_end(m, &digests->running[i], DIGEST_CHANGING);
+    for (uint32_t i = digests->findings; i-- > 0;)
+        if (state_class_of(&m->state, digests->finding[i].place) == class)
+            digests->finding[i] = digests->finding[--digests->findings];
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        digests->asked -= digests->chain[p].request != DIGEST_UNASKED;
+        digests->chain[p] = (struct digest_chain){0};
+    }
+}
+
 void digests_insert_place(struct membership *m, uint32_t place)
 {
     struct digests *digests = &m->digests;

@@ -38,6 +38,7 @@ void leader_begin(struct membership *m)
     digests_begin(m);
     divide_begin(m);
     order_begin(m);
+    retire_begin(m);
     holders_begin(m);
     stale_survey_begin(m);
 }
@@ -414,9 +415,10 @@ static void lead_propose(struct membership *m)
         (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||
             sessions_propose(m) || members_max_propose(m) || settings_propose(m)))
         return;
-    if (m->state.claimed && (leader_plan_chains(m) || quotas_propose(m) ||
-                                capacity_propose_quota(m) || lead_remove(m) || lead_loss_time(m) ||
-                                buckets_propose_forget(m) || divide_propose_next(m)))
+    if (m->state.claimed &&
+        (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||
+            lead_remove(m) || lead_loss_time(m) || buckets_propose_forget(m) || retire_propose(m) ||
+            divide_propose_next(m)))
         return;
     handover_step(m);
 }

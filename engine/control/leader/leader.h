@@ -465,6 +465,22 @@ enum class_answer class_check_room(struct membership *m, uint16_t number, const 
 enum class_answer class_resize(
     struct membership *m, uint16_t number, uint64_t bytes, const char **why);
 
+/* ---- retire.c ---- */
+
+void retire_begin(struct membership *m);
+/* Call when an operator asks to create or remove a bucket in the class. */
+void retire_note_use(struct membership *m, uint16_t class);
+/* Proposes to retire a class without buckets. True if it did. */
+bool retire_propose(struct membership *m);
+/* True if a class has just lost its last bucket, so that its room is about to become free. */
+bool retire_is_near(const struct membership *m);
+/* True if the ring has room for a further class with so many partitions. */
+bool retire_may_append(struct membership *m, uint32_t partitions);
+/* Returns the retired class that `wanted` is to replace; NULL: it needs a new number. Only if the
+ * ring has no room for that may the result have another number of partitions. */
+const struct ring_class *retire_choose(
+    struct membership *m, const struct ring_class *wanted, const char *service);
+
 /* ---- reached.c ---- */
 
 /* Notes answers to Raft's rounds, and asks the members whose answer is overdue. */
@@ -574,6 +590,8 @@ void digests_note(struct membership *m, uint32_t id, const struct wire_digest *a
 bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot);
 /* True if the plan must not change the chain now: a member is being told that it differs. */
 bool digests_hold(const struct membership *m, uint32_t place);
+/* Ends the comparisons of a class that is about to be retired, and drops their findings. */
+void digests_forget_class(struct membership *m, const struct ring_class *class);
 /* Call when a new chain has got that place, and later ones have moved. */
 void digests_insert_place(struct membership *m, uint32_t place);
 /* True if the chain's last comparison has left a replica that differs. */

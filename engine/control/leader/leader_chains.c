@@ -220,8 +220,10 @@ static uint64_t look_at_members(
         usable.capacities = mix(usable.capacities, out->capacity);
     }
     for (uint16_t i = 0; i < m->state.classes; i++) {
-        sum = mix(sum, m->state.class[i].replicas);
-        usable.members = mix(usable.members, m->state.class[i].replicas);
+        const struct ring_class *class = &m->state.class[i];
+        const unsigned replicas = ring_class_is_retired(class) ? 0 : class->replicas;
+        sum = mix(sum, replicas);
+        usable.members = mix(usable.members, replicas);
     }
     sum = mix(sum, m->state.level >= LEVEL_0_3);
     usable.members = mix(usable.members, m->state.level >= LEVEL_0_3);
@@ -488,6 +490,11 @@ static struct plan_report make_target(struct membership *m, const struct ring_cl
     *first_layouts = 0;
     for (uint16_t i = 0; i < m->state.classes; i++) {
         const struct ring_class *class = i == 0 ? first : &m->state.class[i];
+        if (ring_class_is_retired(class)) {
+            for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+                target[p] = (struct plan_chain){.joiner = RING_NO_MEMBER};
+            continue;
+        }
         const struct plan_input in = plan_input_of(m, class);
         look_at_capacities(m, class, CAPACITY_TARGET);
         struct plan_report of_class;
@@ -539,7 +546,8 @@ static void add_classes(struct steps *steps)
     for (int repairs = is_limited; repairs >= 0; repairs--) {
         for (uint16_t i = 0; i < m->state.classes; i++) {
             const struct ring_class *class = &m->state.class[i];
-            if (is_limited && lacks_replicas(&m->state, class) != repairs)
+            if (ring_class_is_retired(class) ||
+                (is_limited && lacks_replicas(&m->state, class) != repairs))
                 continue;
             look_at_capacities(m, class, CAPACITY_STEPS);
             look_at_memory(m, class);

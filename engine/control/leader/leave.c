@@ -47,6 +47,18 @@ static bool is_in_chains(const struct membership *m)
     return self != STATE_NO_SLOT && m->state.claimed && state_replicas_of(&m->state, self) > 0;
 }
 
+/* True if the member has handed over everything but expendable chains (H2). */
+static bool keeps_only_expendable(const struct membership *m)
+{
+    const struct state *state = &m->state;
+    const uint16_t self = own_slot(m);
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_has_replica(state, p, self) &&
+            !state_class_is_expendable(state, state_class_of(state, p)))
+            return false;
+    return !m->leader.leading || !handover_is_pending(m);
+}
+
 /* What the host is told if the member makes no more progress. */
 static enum shared_left leave_given_up(struct membership *m)
 {
@@ -74,7 +86,11 @@ void leave_step(struct membership *m)
                                   : is_in_chains(m) ? SHARED_NEEDED
                                                     : SHARED_LEFT;
     if (!leave_is_final(m)) { /* H3: an attempt succeeds only with a complete handover */
-        try_leave_end(m, left == SHARED_LEFT     ? STOP_SAFE
+        const bool is_complete =
+            left == SHARED_LEFT || (left == SHARED_NEEDED && keeps_only_expendable(m));
+        if (is_complete)
+            m->leave.rest = 0;
+        try_leave_end(m, is_complete             ? STOP_SAFE
                          : left == SHARED_NEEDED ? STOP_COPIES_NEEDED
                                                  : STOP_NO_LEADER);
         return;

@@ -69,7 +69,7 @@ void revive_note_page(struct membership *m, uint32_t id, const struct wire_fact 
 static bool is_surveyed(struct membership *m, uint32_t place)
 {
     return m->leader.leading && stale_survey_follow(m) && state_full_up(&m->state, place) == 0 &&
-           !state_may_restart(&m->state, place);
+           !state_may_restart(&m->state, place) && !state_is_retired(&m->state, place);
 }
 
 bool revive_awaits(const struct membership *m, uint32_t place, uint16_t slot)

@@ -40,7 +40,10 @@ static unsigned judge_chain(
 {
     const struct state_chain *chain = &state->chain[place];
     const struct ring_replica *replica = state_replicas(state, place);
-    const unsigned needed = state_copies_to_stop(state, state_class_of(state, place));
+    const struct ring_class *class = state_class_of(state, place);
+    const bool is_expendable = state_class_is_expendable(state, class);
+    const unsigned needed =
+        is_expendable ? class->replicas - 1u : state_copies_to_stop(state, class);
     bool counts[TORC_REPLICAS_MAX + 1];
     unsigned copies = 0;
     for (int i = 0; i < chain->length; i++) {
@@ -54,7 +57,7 @@ static unsigned judge_chain(
         own->copies_left = fewer(own->copies_left, left);
         if (left < needed)
             own->answer = STOP_COPIES_NEEDED;
-        else /* H2: the leader will also let it go */
+        else if (!is_expendable) /* H2: the leader will also let it go */
             TORC_ASSERT(!counts[i] || state_may_leave(state, place, replica[i].member));
     }
     return copies;

@@ -52,7 +52,7 @@ const char *services_lacked(struct membership *m, uint16_t slot)
 
 bool services_suffice(struct membership *m, uint16_t slot, const struct ring_class *class)
 {
-    if (class->number == 0 || is_everywhere(m, class->service))
+    if (class->number == 0 || ring_class_is_retired(class) || is_everywhere(m, class->service))
         return true;
     const struct control_service *own = own_service(m, class->service);
     if (own == NULL) /* so this node cannot tell which revision the others need */

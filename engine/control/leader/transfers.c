@@ -266,6 +266,8 @@ void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *co
     queue.lacks_report = !m->capacity.known;
     for (uint16_t i = 0; i < m->state.classes; i++) {
         queue.class = &m->state.class[i];
+        if (ring_class_is_retired(queue.class))
+            continue;
         count_held(&queue);
         for (uint32_t p = 0; p < queue.class->partitions; p++)
             walk_chain(&queue, queue.class->first + p, visit, context);

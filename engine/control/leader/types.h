@@ -112,7 +112,8 @@ struct leader {
     uint32_t facts;
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
     bool cleared_news; /* `cleared` or the state has changed since it was checked */
-    struct recovered_chain *recovered; /* [places * state.stride] */
+    uint64_t class_used_ns[RING_CLASSES_MAX]; /* when a request last concerned it (retire.c) */
+    struct recovered_chain *recovered;        /* [places * state.stride] */
     uint64_t *awaited_ns; /* [places] since when a former member is to join (holders.c); or 0 */
     bool has_logs;        /* this node keeps logs of partitions on its disk */
     struct leader_division division;

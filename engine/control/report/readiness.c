@@ -40,7 +40,7 @@ static struct own_chains count_chains(const struct state *state, uint16_t slot)
         const unsigned wanted = state_class_of(state, p)->replicas;
         const int position = state_position(state, p, slot);
         if (copies == 0)
-            chains.unserved++;
+            chains.unserved += !state_is_retired(state, p);
         else if (position < 0)
             chains.to_copy += copies < wanted;
         else if (state->chain[p].leaver == position + 1)

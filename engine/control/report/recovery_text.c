@@ -42,6 +42,8 @@ static void add_partitions(struct membership *m, struct text *text)
     const struct state *state = &m->recovery.state;
     uint32_t count[REMAINS_KINDS] = {0}, emptied = 0;
     for (uint32_t p = 0; p < state->places; p++) {
+        if (state_is_retired(state, p))
+            continue;
         const enum remains remains = remains_of(m, p);
         const struct ring_class *class = state_class_of(state, p);
         count[remains]++;

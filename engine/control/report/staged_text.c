@@ -133,7 +133,8 @@ static uint32_t count_short(const struct membership *m)
 {
     uint32_t count = 0;
     for (uint32_t p = 0; p < m->state.places; p++)
-        count += m->staged.target[p].length < state_class_of(&m->state, p)->replicas;
+        count += !state_is_retired(&m->state, p) &&
+                 m->staged.target[p].length < state_class_of(&m->state, p)->replicas;
     return count;
 }
 

@@ -261,7 +261,7 @@ static void status_lackings(
     uint32_t lines = 0, unlisted = 0;
     for (uint32_t p = 0; p <= state->places; p++) {
         struct lacking next = {.first = p, .last = p};
-        if (p < state->places) {
+        if (p < state->places && !state_is_retired(state, p)) {
             next.why = chain_why(state, p, now, &next.member);
             next.length = state->chain[p].length;
             lacking_find_copy(m, &next);
@@ -303,6 +303,8 @@ struct chain_counts status_count_chains(struct membership *m)
     for (uint16_t i = 0; i < state->slots; i++)
         ends[i] = is_ending(m, &state->member[i]);
     for (uint32_t p = 0; p < state->places; p++) {
+        if (state_is_retired(state, p))
+            continue;
         const struct state_chain *chain = &state->chain[p];
         const bool serves = state_full_up(state, p) > 0;
         const bool whole = chain_holders(state, p, ends) >= state_class_of(state, p)->replicas;

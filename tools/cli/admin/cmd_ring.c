@@ -110,6 +110,8 @@ static json_t *ring_json(const struct ring *ring)
 {
     json_t *json = json_object(), *partitions = json_array(), *nodes = json_array();
     for (uint32_t i = 0; i < ring->partitions; i++) {
+        if (ring_class_is_retired(ring_class_of(ring, i)))
+            continue;
         json_t *one = json_object();
         json_name(one, ring, i);
         cli_set_text(one, "point", point_text(ring, i));
@@ -181,6 +183,8 @@ static void print_picture(const struct ring *ring)
     putchar('\n');
     for (uint32_t i = 0; i < ring->partitions; i++) {
         const struct ring_class *class = ring_class_of(ring, i);
+        if (ring_class_is_retired(class))
+            continue;
         if (i == class->first && i > 0)
             printf("\nclass %u: %u partitions, chains of %u, hash %s\n", class->number,
                 class->partitions, class->replicas, hash_name(class->hash));

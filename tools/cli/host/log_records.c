@@ -49,6 +49,8 @@ static const char *command_name(enum command_type type)
         return "tune";
     case COMMAND_CLASS:
         return "class";
+    case COMMAND_RETIRE:
+        return "retire";
     case COMMAND_DIVIDE:
         return "divide";
     case COMMAND_SETTINGS:

@@ -46,6 +46,8 @@ static void count_partition(
         return;
     }
     const struct ring_class *class = &ring->class[number];
+    if (ring_class_is_retired(class))
+        return; /* the write was removed with its bucket */
     const int64_t length = ring->chain_length[class->first + partition];
     if (class->replicas - 1 < copies->configured)
         copies->configured = class->replicas - 1;

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Classes without a bucket (rule 20, and docs/internals/classes.md). The leader retires such a
+ * class, which frees its replicas. Its number and its partition indexes remain, because clients
+ * take a ring with fewer partitions for that of another cluster. A later class can take them over,
+ * and this file also chooses which.
+ *
+ * The times here only spare work. If a class is retired too early, the cluster state refuses the
+ * bucket that was meant for it.
+ */
+#include <string.h>
+
+#include "engine/cluster/quota.h"
+#include "engine/control/leader/leader.h"
+
+/* A bucket that is removed and at once created again keeps its class, and clients their sessions.
+ */
+#define REMOVED_NS   UINT64_C(2000000000)
+/* A class exists before its first bucket, for which the operator may still be asking. */
+#define ABANDONED_NS UINT64_C(10000000000)
+
+void retire_begin(struct membership *m)
+{
+    for (uint16_t i = 0; i < RING_CLASSES_MAX; i++)
+        retire_note_use(m, i);
+}
+
+void retire_note_use(struct membership *m, uint16_t class)
+{
+    m->leader.class_used_ns[class] = membership_now(m);
+}
+
+static uint64_t unused_ns(const struct membership *m, const struct ring_class *class)
+{
+    return membership_now(m) - m->leader.class_used_ns[class->number];
+}
+
+/* ---- retiring ---- */
+
+static bool is_due(const struct membership *m, const struct ring_class *class)
+{
+    return !ring_class_is_retired(class) &&
+           unused_ns(m, class) >= (class->kv_blocks == QUOTA_UNUSED ? REMOVED_NS : ABANDONED_NS) &&
+           !state_class_has_keys(&m->state, class->number);
+}
+
+bool retire_propose(struct membership *m)
+{
+    for (uint16_t i = 1; i < m->state.classes && m->state.level >= LEVEL_0_6; i++) {
+        if (!is_due(m, &m->state.class[i]))
+            continue;
+        digests_forget_class(m, &m->state.class[i]);
+        return consensus_propose(m,
+            &(struct command_retire){.head = command_head(COMMAND_RETIRE, 0), .class_number = i});
+    }
+    return false;
+}
+
+bool retire_is_near(const struct membership *m)
+{
+    for (uint16_t i = 1; i < m->state.classes && m->state.level >= LEVEL_0_6; i++) {
+        const struct ring_class *class = &m->state.class[i];
+        const bool had_bucket =
+            class->kv_blocks == QUOTA_UNUSED || state_class_has_keys(&m->state, i);
+        if (had_bucket && state_bucket_in(&m->state, i, NULL) == NULL &&
+            unused_ns(m, class) < 2 * REMOVED_NS)
+            return true;
+    }
+    return false;
+}
+
+/* ---- the number of a new class ---- */
+
+bool retire_may_append(struct membership *m, uint32_t partitions)
+{
+    return m->state.classes < RING_CLASSES_MAX &&
+           (uint64_t)m->state.places + partitions <= divide_places(m);
+}
+
+/* A write in a session that the new chain does not know would end as unknown. Clients replace a
+ * session that has been idle for half of session_idle. */
+static bool has_no_sessions(const struct membership *m, const struct ring_class *class)
+{
+    return unused_ns(m, class) > class->session_idle_ms * UINT64_C(1000000) / 2 + REMOVED_NS;
+}
+
+static uint32_t distance(uint32_t one, uint32_t other)
+{
+    return one > other ? one - other : other - one;
+}
+
+/* Prefers the closer number of partitions, and then the class that has been unused for longer. */
+static bool is_better(const struct membership *m, const struct ring_class *one,
+    const struct ring_class *other, uint32_t partitions)
+{
+    const uint32_t own = distance(one->partitions, partitions);
+    const uint32_t others = distance(other->partitions, partitions);
+    return own != others ? own < others : unused_ns(m, one) > unused_ns(m, other);
+}
+
+const struct ring_class *retire_choose(
+    struct membership *m, const struct ring_class *wanted, const char *service)
+{
+    const struct ring_class *closest = NULL;
+    uint64_t in_use = m->state.places;
+    for (uint16_t i = 1; i < m->state.classes; i++) {
+        const struct ring_class *class = &m->state.class[i];
+        if (!ring_class_is_retired(class) || class->hash != wanted->hash)
+            continue;
+        /* The row of another service still tells that service's revision. */
+        if (class->partitions == wanted->partitions && class->divisions == 0 &&
+            strcmp(class->service, service) == 0 && has_no_sessions(m, class))
+            return class;
+        in_use -= class->partitions;
+        if (closest == NULL || is_better(m, class, closest, wanted->partitions))
+            closest = class;
+    }
+    const bool is_too_large = in_use + wanted->partitions > divide_places(m);
+    return is_too_large || retire_may_append(m, wanted->partitions) ? NULL : closest;
+}
