@@ -8,6 +8,7 @@
 
 #include "tools/cli/admin/change.h"
 #include "tools/cli/admin/partition.h"
+#include "tools/cli/admin/reset_advice.h"
 
 #define POLL_NS     200000000u  /* between two checks of a member that drains */
 #define PROGRESS_NS 1000000000u /* between two lines of progress */
@@ -72,7 +73,9 @@ static void set_warning(json_t *json, const char *warning)
 static void print_given_up(
     const struct cli *cli, const struct torc_change *what, const struct torc_changed *result)
 {
-    if (what->first == what->last)
+    if (what->first == what->last && what->first >> 16 != 0)
+        printf("partition %u.%u is reset", what->first >> 16, what->first & UINT16_MAX);
+    else if (what->first == what->last)
         printf("partition %u is reset", what->first);
     else
         printf("%u partitions of %s are reset", result->lost_count, cli->argument[0]);
@@ -101,7 +104,6 @@ static json_t *find_stale_copies(
     return copies;
 }
 
-/* A node may report its copy only after the status was read, so the advice comes in any case. */
 static void warn_of_stale_copies(const struct cli *cli, const json_t *copies)
 {
     fflush(stdout);
@@ -113,10 +115,6 @@ static void warn_of_stale_copies(const struct cli *cli, const json_t *copies)
             status_number(copy, "class"), status_number(copy, "partition"),
             status_number(copy, "node"), status_number(copy, "age_s"));
     }
-    cli_say(cli,
-        "a partition that continues from a stale copy may have older values than your backup: torc "
-        "restore FILE --lost %s keeps the newer of each",
-        cli->argument[0]);
 }
 
 /* Prints what happens next, or what the operator must do, after an accepted change. */
@@ -146,6 +144,7 @@ static int connect_and_change(const struct cli *cli, const struct torc_change *w
     json_t *copies = what->verb == TORC_PARTITION_RESET && !cli->empty
                          ? find_stale_copies(cli, client, what)
                          : NULL;
+    json_t *candidates = copies != NULL ? reset_candidates(cli, client, what) : NULL;
     const int code = change_ask(cli, client, what, &result, why);
     if (code == 0 && what->verb == TORC_MEMBER_REMOVE) {
         struct status status = status_ask(client, cli->timeout_ns);
@@ -163,8 +162,12 @@ static int connect_and_change(const struct cli *cli, const struct torc_change *w
     } else if (code == 0 && what->verb == TORC_PARTITION_RESET && result.lost_count > 0) {
         print_given_up(cli, what, &result);
     }
-    if (code == 0 && copies != NULL && result.lost_count > 0 && !cli->json)
+    if (code == 0 && copies != NULL && result.lost_count > 0 && !cli->json) {
         warn_of_stale_copies(cli, copies);
+        /* Also without copies, since a node may have reported one after the status was read. */
+        reset_advise(cli, candidates, &result);
+    }
+    json_decref(candidates);
     json_decref(copies);
     torc_client_close(client);
     const int ends = change_exit(cli, code, &result, why);
