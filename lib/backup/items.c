@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "drivers/config/printable.h"
+#include "engine/store/kv/kv_charge.h"
 #include "lib/backup/item_table.h"
 
 struct items {
@@ -15,6 +16,7 @@ struct items {
     struct item_table table;         /* roots and pages */
     uint64_t kept_bytes;             /* of these */
     const struct table_item *passed; /* the last of them that items_end_some has seen, or NULL */
+    struct item_table charges;       /* of each collection's pages, once they are asked for */
 
     /* The item whose value is being joined. That of a string is in `bytes`. */
     struct item_record first;
@@ -139,6 +141,58 @@ static bool take_collection(struct items *items, const struct table_item *root)
                                         : say_damaged(items, key.key);
 }
 
+/* ---- memory ---- */
+
+uint64_t item_charge(bool is_fine, size_t bytes, uint64_t expiry_ms)
+{
+    bytes += expiry_ms != 0 ? sizeof expiry_ms : 0;
+    return (uint64_t)kv_charge_of(is_fine, (uint32_t)bytes) * KV_UNIT_BYTES;
+}
+
+static uint64_t sum_in(const struct table_item *row)
+{
+    uint64_t sum = 0;
+    if (row != NULL)
+        memcpy(&sum, table_item_value(row).data, sizeof sum);
+    return sum;
+}
+
+/* Fills in `charges`. A page's key is that of its collection, and a number. */
+static bool charge_pages(struct items *items, bool is_fine)
+{
+    for (const struct table_item *page = NULL;
+         (page = item_table_next(&items->table, page)) != NULL;) {
+        if (!page->is_page || page->key_bytes <= sizeof(uint64_t))
+            continue;
+        const struct item_name name = {
+            .key = {page->bytes, page->key_bytes - sizeof(uint64_t)}, .bucket = page->bucket};
+        struct table_item *row = item_table_find(&items->charges, name);
+        const uint64_t sum =
+            sum_in(row) + item_charge(is_fine, page->key_bytes + page->value_bytes, 0);
+        if (row == NULL && (row = item_table_add(&items->charges, name, sizeof sum)) == NULL)
+            return BACKUP_NO_MEMORY(items->job);
+        memcpy(row->bytes + row->key_bytes, &sum, sizeof sum);
+    }
+    return true;
+}
+
+bool stored_key_charge(const struct stored_key *key, bool is_fine, uint64_t *bytes)
+{
+    struct items *items = key->items;
+    const struct item_name name = {.key = key->key, .bucket = key->bucket};
+    const bool is_string = key->type == TORC_TYPE_STRING;
+    const struct torc_bytes value =
+        is_string ? key->value : table_item_value(item_table_find(&items->table, name));
+    *bytes = item_charge(is_fine, key->key.bytes + value.bytes, key->expiry_ms);
+    if (is_string || !kv_root_facts(value.data, (uint32_t)value.bytes).has_pages)
+        return true;
+    /* Such a collection is handed on at the end of its partition, when all pages are there. */
+    if (items->charges.items == 0 && !charge_pages(items, is_fine))
+        return false;
+    *bytes += sum_in(item_table_find(&items->charges, name));
+    return true;
+}
+
 /* ---- partitions ---- */
 
 struct items *items_create(struct backup_job *job, stored_take *take, void *context)
@@ -154,8 +208,10 @@ struct items *items_create(struct backup_job *job, stored_take *take, void *cont
 
 void items_destroy(struct items *items)
 {
-    if (items != NULL)
-        item_table_clear(&items->table);
+    if (items == NULL)
+        return;
+    item_table_clear(&items->table);
+    item_table_clear(&items->charges);
     free(items);
 }
 
@@ -269,6 +325,7 @@ bool items_end_some(struct items *items, size_t collections)
             return true;
     }
     item_table_clear(&items->table);
+    item_table_clear(&items->charges);
     items->kept_bytes = 0;
     items->passed = NULL;
     items->value = NULL;

@@ -5,6 +5,9 @@
  * puts the keys, many at a time (restore_keys.h). Tables take two more passes (restore_tables.h),
  * and consumer groups one. A dry run makes the same decisions, and only looks the keys up.
  *
+ * If the cluster has other keys, a check of its free memory comes before any change
+ * (restore_room.c).
+ *
  * A partition may lose acknowledged keys meanwhile, and go on without them. No write fails because
  * of that, so the restore asks for such losses before it reports success.
  */
@@ -302,6 +305,8 @@ bool restore_file(
     restore->writer.timeout_ns =
         timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS;
     const bool has_buckets = restore_choose(&restore->buckets, &restore->file, reader) &&
+                             restore_check_empty(&restore->buckets) &&
+                             restore_check_room(&restore->buckets, reader) &&
                              restore_buckets(&restore->buckets);
     bool fine = has_buckets && put_all(restore, reader);
     fine = key_writer_settle(&restore->writer) && fine;

@@ -15,6 +15,7 @@ struct restore_report {
     json_t *created, *changed, *differing; /* the caller's arrays for names of buckets, or NULL */
     json_t *accounts;                      /* likewise */
     uint64_t kept, replaced;               /* as in struct torc_backup_result */
+    bool fits;                             /* restore_check_room has found enough memory */
 };
 
 /* The client must have a ring. */
@@ -59,7 +60,21 @@ static inline uint32_t restore_index_of(
 bool restore_choose(
     struct restore_buckets *buckets, struct backup_summary *file, struct backup_reader *reader);
 
-/* Checks that no keys are in the way, and finds or creates the chosen buckets. */
+/* Where a chosen bucket of the file will lie in the cluster. */
+#define RESTORE_DEFAULT_MEMORY UINT64_MAX
+struct restore_target {
+    bool exists, has_new_group;
+    uint16_t id;     /* if it exists */
+    uint16_t group;  /* whose memory it takes: a new group gets its own from group 0 */
+    uint64_t memory; /* that group 0 gives up for it, or RESTORE_DEFAULT_MEMORY */
+};
+struct restore_target restore_target_of(const struct restore_buckets *buckets, uint32_t index);
+
+/* These check that no keys are in the way, and that other keys keep their memory. */
+bool restore_check_empty(const struct restore_buckets *buckets);
+bool restore_check_room(const struct restore_buckets *buckets, struct backup_reader *reader);
+
+/* Finds or creates the chosen buckets. */
 bool restore_buckets(struct restore_buckets *buckets);
 /* Call after the keys are written. Divides partitions, and sets on_loss. Failures are warnings. */
 void restore_groups(struct restore_buckets *buckets);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/placement/new_bucket.h"
 #include "engine/placement/quota_fit.h"
 #include "lib/backup/frozen.h"
 #include "lib/backup/restore.h"
@@ -89,8 +90,10 @@ static bool is_chosen(const struct restore_buckets *buckets, const char *name)
 }
 
 /* True if no bucket has a key. If the backup or the restore chose buckets, only these count. */
-static bool check_empty(const struct restore_buckets *buckets)
+bool restore_check_empty(const struct restore_buckets *buckets)
 {
+    if (buckets->job->options.overwrite || selection_spares_keys(&buckets->job->options))
+        return true;
     const bool is_selective = selection_is_made(&buckets->job->options);
     const bool only_chosen = is_selective || (buckets->file->head.flags & BACKUP_SOME_BUCKETS) != 0;
     struct torc_bucket_info info;
@@ -399,19 +402,50 @@ static uint32_t first_of_group(const struct restore_buckets *buckets, uint32_t i
     return index;
 }
 
+/* Finds the bucket of the cluster with which a new one is to share its group again. */
+static bool find_mate(
+    const struct restore_buckets *buckets, uint32_t index, struct torc_bucket_info *mate)
+{
+    const struct backup_bucket *bucket = buckets->file->bucket;
+    const uint32_t first = first_of_group(buckets, index);
+    return first != index && find(buckets, bucket[first].name, mate) &&
+           (buckets->is_new[first] || (mate->group != 0 && is_same_memory(&bucket[index], mate)));
+}
+
+struct restore_target restore_target_of(const struct restore_buckets *buckets, uint32_t index)
+{
+    const struct ring *ring = client_ring_table(buckets->client);
+    const struct backup_bucket *bucket = &buckets->file->bucket[index];
+    const struct torc_bucket_info wanted = settings_of(buckets->file, bucket);
+    const uint32_t first = first_of_group(buckets, index);
+    struct torc_bucket_info has;
+    if (find(buckets, wanted.name, &has))
+        return (struct restore_target){.exists = true, .id = has.id, .group = has.group};
+    if (find_mate(buckets, index, &has))
+        return (struct restore_target){.group = has.group};
+    if (wanted.memory == 0 && ring_class_wanted(&wanted, ring->class, ring->bucket).partitions == 0)
+        return (struct restore_target){.group = 0};
+    if (first != index && !find(buckets, buckets->file->bucket[first].name, &has))
+        return (struct restore_target){.has_new_group = true}; /* which its mate pays for */
+    const uint32_t usual = ring->class[0].replicas;
+    const uint64_t memory =
+        wanted.memory * (wanted.replicas != 0 ? wanted.replicas : usual) / usual;
+    return (struct restore_target){
+        .has_new_group = true, .memory = memory != 0 ? memory : RESTORE_DEFAULT_MEMORY};
+}
+
 /* If the cluster refuses the bucket as it was, it gets other partitions, and then the memory that
  * the leader chooses. */
 static int request_bucket(const struct restore_buckets *buckets, uint32_t index,
     struct torc_bucket_info *wanted, struct torc_changed *result)
 {
     const struct backup_bucket *bucket = &buckets->file->bucket[index];
-    const uint32_t first = first_of_group(buckets, index), own = wanted->partitions;
+    const uint32_t own = wanted->partitions;
     const bool has_more = own > client_ring_table(buckets->client)->class[0].partitions;
     const uint32_t partitions[] = {own - bucket->divisions, own, has_more ? 0 : own};
     struct torc_bucket_info mate;
     int code = -TORC_EREFUSED;
-    if (first != index && find(buckets, buckets->file->bucket[first].name, &mate) &&
-        (buckets->is_new[first] || (mate.group != 0 && is_same_memory(bucket, &mate)))) {
+    if (find_mate(buckets, index, &mate)) {
         wanted->group = mate.group;
         wanted->memory = 0;
         code = request(buckets, TORC_BUCKET_CREATE, wanted, CLIENT_BUCKET_IN_GROUP, result);
@@ -475,9 +509,7 @@ static bool change_default(const struct restore_buckets *buckets, struct torc_bu
 
 bool restore_buckets(struct restore_buckets *buckets)
 {
-    const struct torc_backup_options *options = &buckets->job->options;
-    const bool fine = options->overwrite || selection_spares_keys(options) || check_empty(buckets);
-    for (uint32_t i = 0; i < buckets->file->buckets && fine; i++) {
+    for (uint32_t i = 0; i < buckets->file->buckets; i++) {
         const struct backup_bucket *bucket = &buckets->file->bucket[i];
         struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
         if (!buckets->is_chosen[i])
@@ -488,7 +520,7 @@ bool restore_buckets(struct restore_buckets *buckets)
             return false;
         buckets->id[i] = has.id;
     }
-    return fine;
+    return true;
 }
 
 /* ---- after the keys ---- */

@@ -506,6 +506,81 @@ static void a_missing_stream_gets_its_groups(void **state)
     assert_full_streams_fit(1, TORC_RESTORE_MISSING);
 }
 
+/* ---- memory ---- */
+
+/* With 0 bytes, it deletes the keys. The nodes' figures are up to date afterwards. */
+static void put_many(const char *prefix, unsigned from, unsigned to, size_t bytes)
+{
+    for (unsigned i = from; i < to; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "%s%u", prefix, i);
+        if (bytes != 0)
+            put(key, bytes);
+        else
+            MUST(key, TORC_DO_DELETE);
+    }
+    world_run(world, 1200 * MS);
+}
+
+/* Returns the bytes of which 1,000 values fill the cluster's own partitions. */
+static size_t thousandth(void)
+{
+    return (size_t)world_ring(world)->class[0].kv_blocks * config.partitions * 120 / 1000;
+}
+
+static void a_copy_that_does_not_fit_changes_nothing(void **state)
+{
+    (void)state;
+    put_many("a:", 0, 100, thousandth());
+    put_many("b:", 0, 380, thousandth());
+    back_up();
+    REFUSED("would be refused", .into = "before", .flags = TORC_RESTORE_DRY_RUN);
+    REFUSED("would be refused", .into = "before");
+    assert_int_equal(world_ring(world)->buckets, 1);
+    RESTORE(.into = "before", .flags = TORC_RESTORE_SELECTED, .prefix = "a:");
+    assert_true(report.fits && report.keys == 100);
+}
+
+static void only_what_a_restore_adds_must_fit(void **state)
+{
+    (void)state;
+    put_many("a:", 0, 600, thousandth());
+    back_up();
+    put_many("a:", 0, 300, 0);
+    put_many("b:", 0, 450, thousandth());
+    REFUSED("does not fit", PREFIX("a:"));
+    REFUSED("does not fit", .overwrite = true);
+    put_many("b:", 0, 250, 0);
+    RESTORE(.overwrite = true, .flags = TORC_RESTORE_DRY_RUN);
+    assert_true(report.fits);
+    RESTORE(PREFIX("a:"));
+    assert_int_equal(report.keys, 300);
+}
+
+/* The cache has room in all, but not in the partition of the map. */
+static void a_restore_evicts_no_other_key(void **state)
+{
+    (void)state;
+    static const char value[1000];
+    create_bucket((struct torc_bucket_info){.name = "cache",
+        .part = TORC_PART_TAG,
+        .partitions = 2,
+        .memory = 200000,
+        .eviction = TORC_EVICTION_BY_AGE});
+    for (unsigned i = 0; i < 50; i++)
+        MUST("{a}map", TORC_DO_SET, .type = TORC_TYPE_MAP, .name = {&i, sizeof i},
+            .value = {value, sizeof value});
+    back_up();
+    MUST("{a}map", TORC_DO_DELETE);
+    world_run(world, 500 * MS);
+    put_many("{a}", 0, 50, sizeof value);
+    REFUSED("a partition of bucket cache", PREFIX("{a}"));
+    put_many("{a}", 25, 50, 0);
+    RESTORE(PREFIX("{a}"));
+    assert_int_equal(length("{a}map"), 50);
+    put_many("{a}", 0, 25, 0); /* fails if a key is missing */
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 TEST_GROUP(selective_restore)
@@ -528,6 +603,9 @@ TEST_GROUP(selective_restore)
         TEST(a_log_is_taken_whole_or_not_at_all),
         TEST(full_streams_with_groups_fit_again),
         TEST(a_missing_stream_gets_its_groups),
+        TEST(a_copy_that_does_not_fit_changes_nothing),
+        TEST(only_what_a_restore_adds_must_fit),
+        TEST(a_restore_evicts_no_other_key),
     };
     return GROUP_RUN(tests);
 }

@@ -288,8 +288,10 @@ static void print_restored(const struct cli *cli, const struct backup_summary *s
     json_object_set(json, "accounts", report->accounts);
     cli_set_number(json, "kept", report->kept);
     json_object_set_new(json, "dry_run", json_boolean(is_dry));
-    if (is_dry)
+    if (is_dry) {
         cli_set_number(json, "replaced", report->replaced);
+        json_object_set_new(json, "fits", json_boolean(report->fits));
+    }
     cli_print_json(json);
 }
 
@@ -349,6 +351,10 @@ static int run_restore(struct cli *cli)
                     ? "; a * in a prefix is not a wildcard: leave it out"
                     : "");
         print_restored(cli, reader.summary, &report);
+        if (restore_is_dry(job) && report.fits && !cli->json) {
+            fflush(stdout);
+            cli_say(cli, "the keys fit into the cluster's free memory");
+        }
         status = reader.summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
     } else if (client != NULL) {
         status = cli_job_exit(job->error);
@@ -560,6 +566,7 @@ const struct cli_verb cli_verbs_backup[] = {
             {"kept", "keys that --missing or --lost has left as they are"},
             {"dry_run, replaced",
                 "true with --dry-run; and then how many of the keys exist in the cluster"},
+            {"fits", "with --dry-run: true if the cluster is known to have memory for the keys"},
             {"accounts", "names of the accounts that were restored"},
             {"ended", "keys that had expired and were not restored"},
             {"buckets_created", "names of buckets that the cluster lacked"},

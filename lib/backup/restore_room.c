@@ -1,0 +1,443 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Checks before the first write that a restore fits beside the keys that the cluster has. Otherwise
+ * programs would get FULL, or a cache would evict their keys.
+ *
+ * One pass over the file adds up what the chosen keys would be charged, for each group of
+ * partitions. If that fits even without counting the keys that they replace, the check ends.
+ * Otherwise a second pass looks each key up. A group without other keys has nothing to protect, so
+ * an estimate never keeps a backup out of a new cluster.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/admin.h>
+
+#include "drivers/os.h"
+#include "engine/store/kv/kv_charge.h"
+#include "engine/wire/top.h"
+#include "lib/backup/backup_counts.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/restore.h"
+#include "lib/client/client_host.h"
+
+/* The nodes' figures follow a delete, or the removal of a bucket, within this time. */
+#define SETTLE_NS    UINT64_C(3000000000)
+#define ASK_AGAIN_NS UINT64_C(500000000)
+#define REPORT_BYTES (UINT64_C(64) << 20) /* between two chances to cancel */
+#define TOP_ROWS     (2 + WIRE_TOP_KINDS * WIRE_TOP_ROWS * TORC_WORKERS_MAX)
+#define LEADER_SHARE 8u  /* of the memory of group 0: what a new group gets by default */
+#define SPARED_SHARE 10u /* of a group's memory: what --into leaves free */
+
+struct partition {
+    int64_t growth;       /* bytes */
+    uint64_t used, quota; /* 0: it is not among the largest, which the nodes list */
+};
+
+struct group {
+    const char *name; /* of a bucket that takes memory from it; NULL: none does */
+    struct ring_class class;
+    bool evicts;
+    struct torc_group_usage usage;
+    int64_t growth;    /* bytes, of all its partitions */
+    int64_t unplaced;  /* of these, the bytes whose partition is not known yet */
+    uint64_t replaced; /* keys of the cluster */
+};
+
+/* What a group, or one of its partitions, needs and has. */
+struct demand {
+    const struct group *group;
+    bool is_of_partition;
+    int64_t needed, available;
+};
+
+struct room {
+    const struct restore_buckets *buckets;
+    struct restore_target target[RING_BUCKETS_MAX]; /* of each chosen bucket of the file */
+    struct group group[RING_CLASSES_MAX];
+    struct partition partition[RING_PLACES_MAX];
+    struct wire_top top[TOP_ROWS];
+    bool is_fine;  /* K1: the cluster charges by the byte, and not by the block */
+    bool looks_up; /* this is the second pass */
+    bool has_usage, has_failed_look;
+    uint32_t pending; /* calls */
+    uint64_t now_ms, unreported_bytes;
+};
+
+static void await_calls(struct room *room)
+{
+    while (room->pending > 0)
+        torc_client_poll(room->buckets->client, RESTORE_PATIENCE_NS);
+}
+
+/* NULL: it was split off after the check began. */
+static struct partition *partition_of(struct room *room, const struct group *group, uint32_t number)
+{
+    return number < group->class.partitions ? &room->partition[group->class.first + number] : NULL;
+}
+
+/* True if each partition must get by with its own quota. */
+static bool has_fixed_shares(const struct group *group)
+{
+    return group->class.number != 0 || group->evicts;
+}
+
+/* ---- what the cluster has ---- */
+
+static void take_usage(void *context, enum torc_status status, const struct torc_group_usage *usage)
+{
+    struct room *room = context;
+    room->pending--;
+    room->has_usage = status == TORC_STATUS_OK;
+    for (uint32_t i = 0; room->has_usage && i < RING_CLASSES_MAX; i++)
+        room->group[i].usage = usage[i];
+}
+
+static void read_largest(struct room *room, uint32_t node)
+{
+    const int bytes = client_top(room->buckets->client, node,
+        room->buckets->job->options.timeout_ns, (char *)room->top, sizeof room->top);
+    for (int i = 0; i < bytes / (int)sizeof *room->top; i++) {
+        const struct wire_top *row = &room->top[i];
+        if (row->kind != WIRE_TOP_SIZE || row->class >= RING_CLASSES_MAX)
+            continue;
+        struct partition *partition = partition_of(room, &room->group[row->class], row->partition);
+        if (partition != NULL)
+            *partition = (struct partition){partition->growth, row->usage.bytes, row->usage.quota};
+    }
+}
+
+static bool ask_usage(struct room *room)
+{
+    const uint64_t timeout_ns = room->buckets->job->options.timeout_ns;
+    room->has_usage = false;
+    if (torc_client_usage(room->buckets->client, timeout_ns, take_usage, room) == 0)
+        room->pending++;
+    await_calls(room);
+    return room->has_usage;
+}
+
+static bool read_usage(struct room *room)
+{
+    struct torc_client *client = room->buckets->client;
+    bool needs_partitions = false;
+    if (!ask_usage(room)) { /* the ring may list a node that has just failed */
+        backup_renew_ring(client, room->buckets->job->options.timeout_ns);
+        if (!ask_usage(room))
+            return false;
+    }
+    for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
+        needs_partitions |=
+            group->name != NULL && group->usage.keys != 0 && has_fixed_shares(group);
+        struct partition *partition = &room->partition[group->class.first];
+        for (uint32_t p = 0; p < group->class.partitions; p++)
+            partition[p].used = partition[p].quota = 0;
+    }
+    for (uint16_t i = 0; needs_partitions && i < client_ring_table(client)->members; i++)
+        if (ring_member_serves(client_ring_table(client)->member[i].state))
+            read_largest(room, client_ring_table(client)->member[i].id);
+    return true;
+}
+
+/* ---- what the restore adds ---- */
+
+/* A key of the file. */
+struct addition {
+    struct room *room;
+    struct group *group;
+    struct partition *partition; /* NULL: not known */
+    uint64_t bytes, version;
+    uint32_t elements, key_bytes;
+};
+
+static void grow(const struct addition *key, int64_t bytes)
+{
+    key->group->growth += bytes;
+    if (key->partition != NULL)
+        key->partition->growth += bytes;
+    else
+        key->group->unplaced += bytes;
+}
+
+/* A look tells only how many elements a collection has. They count as much as those of the file. */
+static uint64_t live_bytes(const struct addition *key, const struct torc_done *live)
+{
+    if (live->type == TORC_TYPE_STRING)
+        return item_charge(
+            key->room->is_fine, key->key_bytes + (size_t)live->number, live->expiry_ms);
+    if (key->elements == 0)
+        return 0;
+    return (uint64_t)((unsigned __int128)key->bytes * (uint64_t)live->number / key->elements);
+}
+
+static void take_look(void *context, const struct torc_acted *acted)
+{
+    struct addition *key = context;
+    struct backup_job *job = key->room->buckets->job;
+    const struct torc_done *live = acted->done;
+    if (live == NULL) {
+        if (!key->room->has_failed_look)
+            BACKUP_FAIL(job, TORC_ETIMEDOUT, "bucket %s cannot be read: %s; nothing was changed",
+                key->group->name, torc_status_text(acted->status));
+        key->room->has_failed_look = true;
+    } else if (live->status != TORC_STATUS_OK) {
+        grow(key, (int64_t)key->bytes);
+    } else if (job->options.overwrite ||
+               (job->options.lost != NULL && live->version < key->version)) {
+        grow(key, (int64_t)key->bytes - (int64_t)live_bytes(key, live));
+        key->group->replaced++;
+    }
+    key->room->pending--;
+    free(key);
+}
+
+static bool look_up(const struct addition *key, uint16_t bucket, struct torc_bytes name)
+{
+    const struct restore_buckets *buckets = key->room->buckets;
+    const struct torc_action look = {.verb = TORC_DO_LOOK, .bucket = bucket, .key = name};
+    const struct torc_list list = {.action = &look, .count = 1, .timeout_ns = RESTORE_PATIENCE_NS};
+    struct addition *copy = malloc(sizeof *copy);
+    int code;
+    if (copy == NULL)
+        return BACKUP_NO_MEMORY(buckets->job);
+    *copy = *key;
+    while ((code = torc_client_act(buckets->client, &list, take_look, copy)) == -TORC_EAGAIN)
+        torc_client_poll(buckets->client, RESTORE_PATIENCE_NS);
+    if (code == 0) {
+        key->room->pending++;
+    } else { /* for example, the key is too long for a batch */
+        free(copy);
+        grow(key, (int64_t)key->bytes);
+    }
+    return !key->room->has_failed_look;
+}
+
+static bool add_key(void *context, const struct stored_key *stored)
+{
+    struct room *room = context;
+    const struct restore_buckets *buckets = room->buckets;
+    const uint32_t index = restore_index_of(buckets, stored);
+    room->unreported_bytes += stored->key.bytes + stored->value.bytes + stored->elements;
+    if (room->unreported_bytes >= REPORT_BYTES) {
+        room->unreported_bytes = 0;
+        if (!backup_progress(buckets->job, 0, buckets->file->keys + 1, 0))
+            return false;
+    }
+    if (index == UINT32_MAX || room->target[index].has_new_group ||
+        !key_begins_with(stored->key, selection_prefix(&buckets->job->options)) ||
+        (stored->expiry_ms != 0 && stored->expiry_ms <= room->now_ms) ||
+        !lost_partitions_have(&buckets->lost, buckets->client, room->target[index].id, stored->key))
+        return true;
+
+    const struct restore_target *target = &room->target[index];
+    struct addition key = {.room = room,
+        .group = &room->group[target->group],
+        .version = stored->version,
+        .elements = stored->elements,
+        .key_bytes = (uint32_t)stored->key.bytes};
+    uint32_t name;
+    if (!stored_key_charge(stored, room->is_fine, &key.bytes))
+        return false;
+    if (target->exists && client_locate(buckets->client, target->id, stored->key.data,
+                              key.key_bytes, NULL, &name) == 0)
+        key.partition = partition_of(room, key.group, (uint16_t)name);
+    if (!room->looks_up || !target->exists)
+        grow(&key, (int64_t)key.bytes);
+    else if (frozen_has_items(buckets->client, target->id))
+        return look_up(&key, target->id, stored->key);
+    return true; /* nobody can tell what the key of a service replaces */
+}
+
+static bool add_keys(struct room *room, struct backup_reader *reader)
+{
+    for (struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
+        group->growth = group->unplaced = 0;
+        for (uint32_t p = 0; p < group->class.partitions; p++)
+            room->partition[group->class.first + p].growth = 0;
+    }
+    const bool fine = backup_each_key(reader, add_key, room);
+    await_calls(room);
+    return fine && !room->has_failed_look;
+}
+
+/* ---- whether it fits ---- */
+
+static uint64_t rest(uint64_t whole, uint64_t part)
+{
+    return whole > part ? whole - part : 0;
+}
+
+/* A partition that nobody serves is missing in the nodes' figures. */
+static uint64_t quota_of(const struct group *group)
+{
+    const uint64_t shares =
+        (uint64_t)group->class.kv_blocks * group->class.partitions * KV_BLOCK_BYTES;
+    return group->usage.quota > shares ? group->usage.quota : shares;
+}
+
+/* Keys that return may take all the room that they once had. A second copy of them must leave a
+ * tenth of the memory to the programs, or half of what is free if that is less. */
+static int64_t available(const struct room *room, uint64_t quota, uint64_t used)
+{
+    const uint64_t unused = rest(quota, used);
+    const uint64_t spared = quota / SPARED_SHARE < unused / 2 ? quota / SPARED_SHARE : unused / 2;
+    return (int64_t)(room->buckets->job->options.into != NULL ? unused - spared : unused);
+}
+
+/* The memory that new groups take from group 0. The leader refuses more than is free, unless it can
+ * evict keys, and the restore then asks for the default. */
+static int64_t cost_of_new_groups(const struct room *room)
+{
+    const struct group *first = &room->group[0];
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < room->buckets->file->buckets; i++) {
+        const uint64_t cost = room->target[i].memory;
+        const bool is_refused =
+            !first->evicts && cost > rest(quota_of(first), first->usage.bytes + sum);
+        sum += is_refused || cost == RESTORE_DEFAULT_MEMORY ? quota_of(first) / LEADER_SHARE : cost;
+    }
+    return (int64_t)sum;
+}
+
+/* Returns the demand on the whole group, unless that is met and the one on a partition is not. */
+static struct demand demand_on(const struct room *room, const struct group *group)
+{
+    const int64_t taken = group->class.number == 0 ? cost_of_new_groups(room) : 0;
+    const struct demand whole = {.group = group,
+        .needed = group->growth + taken,
+        .available = available(room, quota_of(group), group->usage.bytes)};
+    if (whole.needed > whole.available || !has_fixed_shares(group))
+        return whole;
+
+    /* The partitions that no node has listed count as equally full, and lost ones as empty. */
+    const struct partition *partition = &room->partition[group->class.first];
+    uint64_t unlisted = 0, used = group->usage.bytes, quota = quota_of(group);
+    for (uint32_t p = 0; p < group->class.partitions; p++) {
+        unlisted += partition[p].quota == 0;
+        used = rest(used, partition[p].used);
+        quota = rest(quota, partition[p].quota);
+    }
+    if (room->buckets->job->options.lost != NULL)
+        used = 0;
+    const int64_t of_unlisted =
+        unlisted != 0 ? available(room, quota / unlisted, used / unlisted) : 0;
+    for (uint32_t p = 0; p < group->class.partitions; p++) {
+        const struct demand own = {.group = group,
+            .is_of_partition = true,
+            .needed = partition[p].growth + (group->unplaced + taken) / group->class.partitions,
+            .available = partition[p].quota != 0
+                             ? available(room, partition[p].quota, partition[p].used)
+                             : of_unlisted};
+        if (own.needed > own.available)
+            return own;
+    }
+    return whole;
+}
+
+static bool has_other_keys(const struct group *group)
+{
+    return group != NULL && group->name != NULL && group->usage.keys > group->replaced;
+}
+
+/* Returns a demand that cannot be met, if possible one that other keys would pay for. Its group is
+ * NULL if the restore fits. */
+static struct demand find_shortage(const struct room *room)
+{
+    struct demand shortage = {0};
+    for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
+        if (group->name == NULL || group->usage.quota == 0) /* a service may report no usage */
+            continue;
+        const struct demand demand = demand_on(room, group);
+        if (demand.needed > demand.available && !has_other_keys(shortage.group))
+            shortage = demand;
+    }
+    return shortage;
+}
+
+/* False if the restore is refused. */
+static bool report_shortage(const struct room *room, const struct demand *shortage)
+{
+    struct backup_job *job = room->buckets->job;
+    const bool is_small = shortage->needed < 10 << 20;
+    const double unit = is_small ? 1 << 10 : 1 << 20;
+    const char *unit_name = is_small ? "KiB" : "MiB";
+    char figures[192];
+    snprintf(figures, sizeof figures,
+        "%sbucket %s needs about %.1f %s, but only %.1f %s are available",
+        shortage->is_of_partition ? "a partition of " : "", shortage->group->name,
+        (double)shortage->needed / unit, unit_name, (double)shortage->available / unit, unit_name);
+    if (has_other_keys(shortage->group))
+        return BACKUP_FAIL(job, TORC_EREFUSED,
+            "the restore does not fit: %s, so %s. Nothing was changed: restore less with --bucket "
+            "or --prefix, add memory, or use another cluster",
+            figures,
+            shortage->group->evicts ? "other keys would be evicted"
+                                    : "writes of other keys would be refused");
+    BACKUP_WARN(job, "the restore will probably not fit: %s", figures);
+    return true;
+}
+
+/* ---- the whole ---- */
+
+static void find_groups(struct room *room)
+{
+    const struct restore_buckets *buckets = room->buckets;
+    const struct ring *ring = client_ring_table(buckets->client);
+    room->is_fine = ring->level >= LEVEL_0_3;
+    for (uint32_t i = 0; i < ring->classes; i++)
+        room->group[i].class = ring->class[i];
+    for (uint32_t i = 0; i < ring->buckets; i++)
+        room->group[ring->bucket[i].class].evicts = ring_bucket_evicts(&ring->bucket[i]);
+    for (uint32_t i = buckets->file->buckets; i-- > 0;) {
+        if (!buckets->is_chosen[i])
+            continue;
+        room->target[i] = restore_target_of(buckets, i);
+        room->group[room->target[i].group].name = buckets->file->bucket[i].name;
+    }
+}
+
+static bool check(struct room *room, struct backup_reader *reader)
+{
+    const struct restore_buckets *buckets = room->buckets;
+    const struct torc_backup_options *options = &buckets->job->options;
+    bool has_keys = false;
+    find_groups(room);
+    if (!read_usage(room)) {
+        BACKUP_WARN(buckets->job, "it is not known whether the restore fits: that check needs the "
+                                  "admin right, and an answer from each node that is up");
+        return true;
+    }
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++)
+        has_keys |= has_other_keys(&room->group[i]);
+    if (!has_keys && !restore_is_dry(buckets->job))
+        return true;
+    if (!add_keys(room, reader))
+        return false;
+    room->looks_up = (options->overwrite || selection_spares_keys(options)) &&
+                     has_other_keys(find_shortage(room).group);
+    if (room->looks_up && !add_keys(room, reader))
+        return false;
+
+    const uint64_t until_ns = client_deadline(SETTLE_NS);
+    struct demand shortage;
+    for (;; client_pause(buckets->client, ASK_AGAIN_NS, until_ns)) {
+        (void)read_usage(room); /* else the earlier figures count */
+        shortage = find_shortage(room);
+        if (!has_other_keys(shortage.group) || client_now_ns() >= until_ns)
+            break;
+    }
+    buckets->report->fits = shortage.group == NULL;
+    return shortage.group == NULL || report_shortage(room, &shortage);
+}
+
+bool restore_check_room(const struct restore_buckets *buckets, struct backup_reader *reader)
+{
+    struct room *room = calloc(1, sizeof *room);
+    if (room == NULL)
+        return BACKUP_NO_MEMORY(buckets->job);
+    room->buckets = buckets;
+    room->now_ms = os_clock_ns(CLOCK_REALTIME) / 1000000;
+    const bool fine = check(room, reader);
+    free(room);
+    return fine;
+}
