@@ -83,7 +83,8 @@ static bool is_in_ring(const struct ring *ring, uint64_t incarnation)
 /*
  * One of the former members must still serve in the chain. That alone is not enough: while it was
  * cut off, the chain may have resumed from old logs, and then given it their state. That takes two
- * logs (rule 10a), or one in a pair. So at most one member may have restarted, and none of a pair.
+ * logs (rule 10a), so one member may have restarted. None may if a single log can be enough: in a
+ * pair, or where min_members lets the chain shrink to one member.
  */
 bool backup_members_have_stayed(
     const struct backup_members *then, const struct ring *ring, uint16_t class, uint32_t number)
@@ -106,5 +107,6 @@ bool backup_members_have_stayed(
         else if (!is_in_ring(ring, member->incarnation))
             restarted++;
     }
-    return serving != 0 && restarted <= (all > 2 ? 1u : 0u);
+    const bool needs_two_logs = all > 2 && ring_class_of(ring, place)->min_members >= 2;
+    return serving != 0 && restarted <= (needs_two_logs ? 1u : 0u);
 }
