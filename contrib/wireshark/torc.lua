@@ -109,6 +109,7 @@ local structs = {
         {120, 4, "kv_fullest"}, {124, 2, "level"}, {126, 2, "members_max"}, {128, 8, "kv_used"},
         {136, 112, "service"}, {248, 4, "generation"}, {252, 4, "fixed_hash"}, {256, 8, "totals"} },
     address = { bytes = 24, {0, 4, "ip"}, {4, 2, "port"}, {6, 2, "promises"} },
+    promises = { bytes = 2, {0, 1, "min_members"}, {1, 1, "trust_sync"} },
     admin = { bytes = 232, {16, 8, "request"}, {24, 8, "cluster"}, {32, 4, "verb"}, {36, 4, "id"},
         {40, 4, "first"}, {44, 4, "last"}, {48, 4, "ip"}, {52, 4, "capacity"}, {56, 2, "port"},
         {58, 2, "workers"}, {60, 2, "rack"}, {62, 2, "flags"}, {64, 32, "name"}, {96, 8, "epoch"},
