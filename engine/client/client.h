@@ -152,6 +152,10 @@ int client_core_scan(struct client_core *core, struct client_call *call, uint32_
  */
 int client_core_settle(struct client_core *core, uint8_t *copy, uint64_t deadline_ns);
 
+/* Long results of a COMMIT are fetched after it has taken effect, and are lost if its deadline
+ * passes meanwhile. Fetches that begin from now on get so much more time. At first it is 0. */
+void client_core_prolong_results(struct client_core *core, uint64_t ns);
+
 /* Ends the call with that context, as its deadline would. It must have begun. Not from done(). */
 void client_core_interrupt(struct client_core *core, const void *context);
 

@@ -170,6 +170,7 @@ struct client_core {
 
     struct client_large *large;
     struct client_fetching *fetching; /* [requests] */
+    uint64_t results_extra_ns;        /* see client_core_prolong_results */
     uint32_t large_active;            /* slots in use */
     bool large_freed;
 

@@ -122,7 +122,10 @@ static void fetch(struct client_core *core, struct client_request *request,
     /* Else its reservation could expire behind all the large writes that wait for a slot. */
     const bool keeps_slot = request->large != CLIENT_NO_LARGE &&
                             client_reserves_room(request->operation, request->argument);
+    const uint64_t extra_ns = request->operation == WIRE_OP_COMMIT ? core->results_extra_ns : 0;
     renew(core, request);
+    if (request->deadline_ns < UINT64_MAX - extra_ns)
+        request->deadline_ns += extra_ns;
     request->wants_large = keeps_slot;
     request->operation = WIRE_OP_ANSWER;
     request->done = fetched;
@@ -211,4 +214,9 @@ void client_results_of_read(
     } else {
         core->counters.drop_bad_reply++;
     }
+}
+
+void client_core_prolong_results(struct client_core *core, uint64_t ns)
+{
+    core->results_extra_ns = ns;
 }

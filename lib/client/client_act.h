@@ -26,6 +26,11 @@ int client_end_transaction(struct torc_client *client, const struct client_endin
  * False: the time was over first. */
 bool client_await_endings(struct torc_client *client, uint64_t timeout_ns);
 
+/* ---- for torc-redis ---- */
+
+/* As client_core_prolong_results. It does not wait, and may be called in a callback. */
+void client_prolong_results(struct torc_client *client, uint64_t ns);
+
 /* ---- between client_act.c, client_tx.c and client_tx_sync.c; these do not wait ---- */
 
 /* Sets the call's deadline from its list's timeout, and puts a free slot before its callback. */

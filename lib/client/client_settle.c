@@ -4,6 +4,7 @@
  * (engine/client/settle.c). So the callback of a waiting write resumes it at once, and the
  * program's next call decides: torc_settle waits for it, and any other call gives it up.
  */
+#include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 
 struct resumption {
@@ -53,6 +54,11 @@ int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
     if (client == NULL || !client->inside)
         return -TORC_EINVAL;
     return resume(client, NULL, client_deadline(timeout_ns));
+}
+
+void client_prolong_results(struct torc_client *client, uint64_t ns)
+{
+    client_core_prolong_results(client->core, ns);
 }
 
 /* ---- waiting ---- */
