@@ -13,13 +13,14 @@ if engine_lto
   played_engine_dep = declare_dependency(link_whole: engine_by_file, link_args: '-Wl,--allow-multiple-definition',
     dependencies: engine_dep)
 endif
-foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'liveness', 'login', 'overload', 'pipeline', 'scan', 'script', 'series', 'transaction', 'types', 'unsettled']
+foreach name : ['commands', 'database', 'delivery', 'documents', 'door', 'expiry', 'fence',
+  'liveness', 'login', 'overload', 'pipeline', 'scan', 'script', 'series', 'transaction', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_whole: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, played_engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
 endforeach
 # The door and libtorc in a simulated world.
-foreach name : ['open', 'order', 'trips', 'waiting', 'world']
+foreach name : ['abandon', 'open', 'order', 'trips', 'waiting', 'world']
   program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c',
     name == 'order' ? files('../sim/history/serial.c') : [], c_args: '-D_GNU_SOURCE',
     link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',

@@ -330,6 +330,41 @@ static void test_a_full_partition_takes_removals_only(void **state)
     check(0, "LTRIM l 2999 2999\r\nLRANGE l 0 -1", "+OK *1 $4 2999");
 }
 
+/* The proxy holds the elements twice: as results, and as the reply. */
+static void test_a_large_pop_without_memory_for_its_reply_takes_nothing(void **state)
+{
+    (void)state;
+    check(0, many("RPUSH", "l", 3000, 1, 500), ":3000");
+    doors->budget.max = 5 << 19;
+    check(0, "LPOP l 3000", "-OOM~");
+    check(0, "MULTI\r\nLPOP l 3000\r\nEXEC", "+OK +QUEUED -OOM~");
+    check(0, "EVAL \"return redis.call('lpop', 'l', 3000)\" 0", "-OOM~");
+    check(0, "LLEN l", ":3000");
+}
+
+static bool is_for_proxy(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)packet, (void)bytes;
+    return to.ip == world_client_address(1).ip;
+}
+
+/* Long results are fetched after the commit. The outage begins at each moment of the pop. */
+static void test_a_pop_gets_its_results_after_an_outage(void **state)
+{
+    (void)state;
+    settings.answer_ns = 50 * MS;
+    for (uint64_t ns = 0; ns < 4 * MS; ns += MS / 4) {
+        check(0, many("RPUSH", "l", 3, 1, 1000), ":3");
+        say(0, "LPOP l 3\r\n");
+        world_run(world, ns);
+        world_lose_if(world, is_for_proxy, NULL);
+        world_run(world, 2 * settings.answer_ns);
+        world_lose_if(world, NULL, NULL);
+        check(0, "", "*3 $1000 ~");
+    }
+}
+
 static bool succeeds(const char *line)
 {
     say(0, line);
@@ -484,6 +519,8 @@ int main(int count, char **values)
         TEST(test_a_failed_script_of_an_open_multi_changes_nothing),
         TEST(test_a_scan_does_not_wait_for_its_own_script),
         TEST(test_a_full_partition_takes_removals_only),
+        TEST(test_a_large_pop_without_memory_for_its_reply_takes_nothing),
+        TEST(test_a_pop_gets_its_results_after_an_outage),
         TEST(test_a_full_stream_can_be_consumed),
         TEST(test_a_store_from_a_full_partition_is_not_made_in_parts),
     };

@@ -277,7 +277,7 @@ static void a_flush_replaces_abandoned_ones_except_for_the_oldest(void **state)
     check(table, "EXISTS n\r\n", ":0\r\n");
 }
 
-/* They still run, in their order, although the key is never idle. */
+/* They still run, in their order, as long as no command comes after their close. */
 static void a_client_waits_for_only_one_abandoned_command(void **state)
 {
     (void)state;
@@ -285,13 +285,41 @@ static void a_client_waits_for_only_one_abandoned_command(void **state)
     call("APPEND k x\r\n");
     for (size_t i = 0; i < COUNT(gone); i++)
         gone[i] = call("APPEND k x\r\n");
+    const struct connection *patient = call("APPEND k x\r\n");
     table->door.now_ns += CONNECTION_AT_ONCE_NS;
     for (size_t i = 0; i < COUNT(gone); i++)
         hang_up(gone[i]);
-    for (size_t i = 0; i < COUNT(gone); i++) {
-        assert_int_equal(answer_of(call("APPEND k x\r\n")), 3 + 2 * i);
-        assert_int_equal(answer_of(gone[i]), 2 + 2 * i);
+    assert_int_equal(answer_of(patient), 3);
+    for (size_t i = 0; i < COUNT(gone); i++)
+        assert_int_equal(answer_of(gone[i]), i == 0 ? 2 : 3 + i);
+}
+
+static void a_retry_empties_the_queue_of_abandoned_writes(void **state)
+{
+    (void)state;
+    struct connection *gone[20];
+    for (size_t i = 0; i < COUNT(gone); i++)
+        gone[i] = call("APPEND k x\r\n");
+    table->door.now_ns += CONNECTION_AT_ONCE_NS;
+    for (size_t i = 0; i < COUNT(gone); i++)
+        hang_up(gone[i]);
+    assert_int_equal(answer_of(call("APPEND k x\r\n")), 2);
+    while (table->door.busy != 0)
+        assert_int_equal(tick(), 0);
+    for (size_t i = 1; i < COUNT(gone); i++)
+        assert_true(has_answer(gone[i], "-TRYAGAIN"));
+}
+
+/* Each closes sooner than CONNECTION_AT_ONCE_NS, while the cluster stalls. */
+static void a_client_does_not_wait_for_each_of_its_hasty_retries(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 100; i++) {
+        struct connection *hasty = call("INCR k\r\n");
+        table->door.now_ns += TICK_NS;
+        hang_up(hasty);
     }
+    assert_int_equal(answer_of(call("INCR k\r\n")), 2);
 }
 
 static void a_client_that_closes_right_after_sending_keeps_its_place(void **state)
@@ -344,6 +372,8 @@ int main(void)
         TEST(a_paused_scan_ends_at_its_timeout_or_with_its_connection),
         TEST(a_flush_replaces_abandoned_ones_except_for_the_oldest),
         TEST(a_client_waits_for_only_one_abandoned_command),
+        TEST(a_retry_empties_the_queue_of_abandoned_writes),
+        TEST(a_client_does_not_wait_for_each_of_its_hasty_retries),
         TEST(a_client_that_closes_right_after_sending_keeps_its_place),
         TEST(jobs_on_overlapping_keys_all_end_whoever_gives_up),
     };

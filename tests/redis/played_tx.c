@@ -14,6 +14,12 @@ uint64_t client_deadline(uint64_t timeout_ns)
     return timeout_ns;
 }
 
+/* Played results come with their answer. */
+void client_prolong_results(struct torc_client *client, uint64_t ns)
+{
+    (void)client, (void)ns;
+}
+
 int client_list_bind(struct torc_client *client, struct client_list_call *call)
 {
     (void)client;

@@ -520,7 +520,6 @@ static void test_rename_of_a_large_collection_needs_the_upgrade(void **state)
     clear(table);
 }
 
-/* OOM would promise that nothing was popped. */
 static void test_a_pop_without_memory_for_its_answer(void **state)
 {
     (void)state;
@@ -528,7 +527,7 @@ static void test_a_pop_without_memory_for_its_answer(void **state)
     check(table, with_words("$5\r\nRPUSH\r\n$1\r\na\r\n", 2, 1000), ":1000\r\n");
     say(table, "LPOP a 1000\r\n");
     table->door.budget.max = 0;
-    check_start(table, "", "-UNKNOWN it may have taken effect");
+    check_start(table, "", "*1000\r\n");
     clear(table);
 }
 

@@ -2,10 +2,10 @@
  *
  * The door, libtorc and three nodes in a simulated world. Connections send pipelines that are cut
  * at any byte, while packets are lost, nodes fail, and the door is cut off for longer than its
- * deadline. Each command gets one answer within 1.5 s, commands of a connection take effect in
- * their order, each increment counts once, transfers keep their sum, and each element of a queue is
- * popped once. A seed decides all of it: the linker gives libtorc the world's clock and random
- * numbers.
+ * deadline. Each command gets one answer within 1.5 s unless a pop is in doubt, commands of a
+ * connection take effect in their order, each increment counts once, transfers keep their sum, and
+ * each element of a queue is popped once. A seed decides all of it: the linker gives libtorc the
+ * world's clock and random numbers.
  *
  * usage: cluster-redis-world [FIRST-SEED SEEDS]
  */
@@ -58,7 +58,7 @@ static struct {
     /* By element: USERS times the pushes of its user before it, and that user's index. */
     enum push push[NUMBERS_MAX];
     bool is_popped[NUMBERS_MAX];
-    uint32_t popped, unknown_pops;
+    uint32_t popped;
 } sim;
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
@@ -203,7 +203,7 @@ static void judge(struct user *user, enum expected expected, const char *reply)
         sim.is_popped[element] = true;
         sim.popped++;
     } else if (expected == EXPECT_POPPED) {
-        sim.unknown_pops += is_unknown;
+        assert_false(is_unknown);
     } else if (expected == EXPECT_STORED) {
         user->is_unknown[++user->concluded] = is_unknown;
         user->stored = *reply == '+' ? user->concluded : user->stored;
@@ -229,6 +229,9 @@ static void hear(struct user *user)
         connection_taken(connection, bytes);
     }
     assert_false(connection_is_over(connection));
+    for (const struct command *i = connection->first; i != NULL; i = i->next)
+        if (i->task.takes && i->unsettled != 0) /* it waits for its outcome (P14) */
+            user->since_ns = sim.door.now_ns;
     if (user->answered < user->commands && user->sent == user->bytes)
         assert_true(sim.door.now_ns - user->since_ns < 1500 * MS);
 }
@@ -279,7 +282,6 @@ static void make_trouble(struct world *world, unsigned kind)
     world_run(world, 300 * MS);
 }
 
-/* Only a pop whose outcome is unknown can take an element without returning it. */
 static void check_queue(void)
 {
     uint32_t missing = 0;
@@ -288,7 +290,7 @@ static void check_queue(void)
         missing += sim.push[i] == PUSH_DONE && !sim.is_popped[i];
     }
     assert_true(sim.popped > 20);
-    assert_in_range(missing, 0, sim.unknown_pops);
+    assert_int_equal(missing, 0);
 }
 
 static void run_world(uint64_t seed)

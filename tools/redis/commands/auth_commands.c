@@ -197,7 +197,7 @@ static void run_log_in(struct command *command)
 const struct command_kind *auth_kind(const struct command *command)
 {
     static const struct command_kind with_account = {
-        "auth", -2, COMMAND_NO_AUTH | COMMAND_ALONE, .run = run_log_in};
+        "auth", -2, COMMAND_NO_AUTH | COMMAND_ALONE, .group = "connection", .run = run_log_in};
     const uint32_t user = find_user(command);
     return user == 0 || word_is(word_at(&command->words, user), "default") ? command->kind
                                                                            : &with_account;

@@ -75,10 +75,37 @@ void command_reply_unknown(const struct words *words, struct reply *reply);
 /* The error for a command whose second word is not known. `name` is the command's. */
 void command_reply_unknown_verb(struct command *command, struct word name);
 
+static inline bool command_has_arity(const struct command_kind *kind, int64_t words)
+{
+    return kind->arity < 0 ? words >= -kind->arity : words == kind->arity;
+}
+
 /* False, after an error to `reply`: the request has too few or too many words. */
 bool command_fits(const struct command_kind *kind, const struct words *words, struct reply *reply);
 
 /* Number of keys in a request that fits. */
 uint32_t command_keys(const struct command_kind *kind, const struct words *words);
+
+/* The words of a request that are keys. A step of 0: it has none, or its arguments are invalid. */
+struct key_words {
+    uint32_t first, count, step;
+    uint32_t destination; /* a further key before those, as in ZUNIONSTORE; 0: none */
+};
+
+/* Unlike command_keys, it also finds keys without a fixed position, and the name of a table. */
+struct key_words command_key_words(const struct command_kind *kind, const struct words *words);
+
+static inline uint32_t key_words_count(struct key_words keys)
+{
+    return keys.count + (keys.destination != 0);
+}
+
+/* Returns the word that is key number i. */
+static inline uint32_t key_words_at(struct key_words keys, uint32_t i)
+{
+    if (keys.destination != 0 && i == 0)
+        return keys.destination;
+    return keys.first + (i - (keys.destination != 0)) * keys.step;
+}
 
 #endif

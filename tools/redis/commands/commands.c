@@ -240,8 +240,7 @@ void command_reply_unknown_verb(struct command *command, struct word name)
 
 bool command_fits(const struct command_kind *kind, const struct words *words, struct reply *reply)
 {
-    const int64_t count = words->count;
-    const bool is_enough = kind->arity < 0 ? count >= -kind->arity : count == kind->arity;
+    const bool is_enough = command_has_arity(kind, words->count);
     if (!is_enough)
         reply_error(reply, "ERR wrong number of arguments for '%s' command", kind->name);
     return is_enough;

@@ -28,6 +28,8 @@ void run_blocking(struct command *command);
 
 /* tables */
 extern const struct command_kind table_kinds[];
+/* True if the command builds or removes an index, and so changes no document. */
+bool table_only_indexes(const struct command_kind *kind);
 struct table_handles;
 /* NULL is allowed. No call may be in flight. */
 void table_handles_free(struct table_handles *handles);

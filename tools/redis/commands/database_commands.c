@@ -23,6 +23,8 @@ struct flush {
     uint32_t deleting;           /* calls under way */
     struct torc_result failure;  /* the last one; outcome DONE: none */
     struct unsettled unsettled;  /* of all deletes under way, once one has ended as UNKNOWN */
+    struct torc_action bucket;   /* stands for the flush in fence.h */
+    struct fence_write sent;     /* the deletes under way */
 };
 
 static void go_on(struct command *command);
@@ -64,11 +66,13 @@ static void deleted(void *context, const struct torc_called *called)
     if (called->result.outcome != TORC_DONE)
         flush->failure = called->result;
     if (unsettled_goes_on(command->connection->login, &called->result)) {
+        fence_write_end(&flush->sent);
         unsettled_begin(&flush->unsettled, command, NULL, 0);
         command->connection->door->counters.unknown++;
         command_refuse(
             command, "UNKNOWN some keys are left, and some of them may still be deleted");
     } else if (--flush->deleting == 0) {
+        fence_write_end(&flush->sent);
         go_on(command);
     }
 }
@@ -90,6 +94,8 @@ static void delete_keys(struct flush *flush)
     }
     if (flush->deleting == 0)
         door_wait(command, go_on);
+    else
+        fence_write_begin(&flush->sent, command->connection, &flush->bucket, 1);
 }
 
 /* Moves on to the next database that exists. False: there is none. */
@@ -103,13 +109,39 @@ static bool next_database(struct flush *flush)
     return false;
 }
 
+/* Lists or deletes the next keys, or waits until it may. */
+static void next_piece(struct flush *flush)
+{
+    struct command *command = flush->command;
+    const struct door *door = command->connection->door;
+    const bool is_late = door->now_ns + FLUSH_LAST_NS >= command->deadline_ns;
+    flush->bucket = (struct torc_action){.verb = TORC_DO_DELETE, .bucket = command->bucket};
+    const enum fence_verdict verdict = fence_check(command, &flush->bucket, 1, true);
+    if (verdict == FENCE_REFUSED) {
+        command_refuse(command, "ERR this connection has closed, and later commands have used the "
+                                "database, so some keys are left");
+    } else if (verdict == FENCE_WAIT || unsettled_in_bucket(door, command->bucket)) {
+        if (is_late)
+            command_refuse(command, verdict == FENCE_WAIT ? ERROR_FENCED : ERROR_UNSETTLED);
+        else
+            door_wait(command, go_on);
+    } else if (is_late) {
+        command_refuse(
+            command, "ERR the cluster has stalled, and some keys are left: send the command again");
+    } else {
+        flush->scanner.scan.timeout_ns = command->deadline_ns - door->now_ns;
+        flush->scanner.bucket = command->bucket;
+        if (flush->has_key)
+            delete_keys(flush);
+        else
+            list(flush);
+    }
+}
+
 /* Called whenever no call of the flush is under way. */
 static void go_on(struct command *command)
 {
     struct flush *flush = command->flush;
-    const struct door *door = command->connection->door;
-    const uint64_t now_ns = door->now_ns;
-    const bool is_late = now_ns + FLUSH_LAST_NS >= command->deadline_ns;
     if (flush->failure.outcome != TORC_DONE) {
         reply_failure(&command->reply, command, NULL, &flush->failure);
     } else if (!flush->has_key && !scanner_has_more(&flush->scanner) && !next_database(flush)) {
@@ -117,22 +149,8 @@ static void go_on(struct command *command)
     } else if (flush->is_replaced) {
         reply_error(&command->reply,
             "ERR this connection has closed, so a newer command deletes the remaining keys");
-    } else if (unsettled_in_bucket(door, command->bucket)) {
-        if (!is_late) {
-            door_wait(command, go_on);
-            return;
-        }
-        reply_error(&command->reply, ERROR_UNSETTLED);
-    } else if (is_late) {
-        reply_error(&command->reply,
-            "ERR the cluster has stalled, and some keys are left: send the command again");
     } else {
-        flush->scanner.scan.timeout_ns = command->deadline_ns - now_ns;
-        flush->scanner.bucket = command->bucket;
-        if (flush->has_key)
-            delete_keys(flush);
-        else
-            list(flush);
+        next_piece(flush);
         return;
     }
     connection_answered(command);
@@ -150,8 +168,7 @@ static bool can_replace(const struct command *command, const struct command *old
 }
 
 /* Each retry of a long flush would add one that deletes the same keys. So a new flush ends the
- * abandoned ones, except for the oldest, which has come furthest (P9). They must not pause instead,
- * since they would later delete what the client has written after its retry. */
+ * abandoned ones, except for the oldest, which has come furthest (P9). */
 static void replace_abandoned(const struct command *command)
 {
     const struct command *oldest = NULL;

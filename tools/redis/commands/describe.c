@@ -111,73 +111,81 @@ static void describe(struct reply *reply, const struct command_kind *kind)
             describe_one(reply, kind_of(&subcommands[i], *kind), 0);
 }
 
-/* ---- GETKEYS ---- */
+/* ---- the keys of a request; `name` is the word at which it begins ---- */
 
-#define ASKED 2u /* the word at which the command in question begins */
-
-/* Some words of COMMAND GETKEYS. A step of 0 means that the arguments are invalid. */
-struct keys {
-    uint32_t first, count, step;
-};
-
-static struct keys keys_of_streams(const struct words *words)
+static struct key_words keys_of_streams(const struct words *words, uint32_t name)
 {
-    for (uint32_t i = ASKED + 1; i < words->count; i++) {
+    for (uint32_t i = name + 1; i < words->count; i++) {
         const uint32_t left = words->count - i - 1;
         if (word_is(word_at(words, i), "streams"))
-            return (struct keys){i + 1, left / 2, left >= 2};
+            return (struct key_words){.first = i + 1, .count = left / 2, .step = left >= 2};
         if (word_is(word_at(words, i), "group")) /* whose name may be "streams" */
             i += 2;
     }
-    return (struct keys){0};
+    return (struct key_words){0};
 }
 
-static struct keys keys_of(const struct command_kind *kind, const struct words *words)
+static struct key_words keys_of(
+    const struct command_kind *kind, const struct words *words, uint32_t name)
 {
     const struct movable *movable = movable_of(kind);
     int64_t count;
+    if (!command_has_arity(kind, words->count - name))
+        return (struct key_words){0};
     if (movable == NULL)
-        return (struct keys){ASKED + (uint32_t)kind->first,
-            command_keys(kind, &(struct words){.count = words->count - ASKED}),
-            (uint32_t)kind->step};
+        return (struct key_words){.first = name + (uint32_t)kind->first,
+            .count = command_keys(kind, &(struct words){.count = words->count - name}),
+            .step = (uint32_t)kind->step};
     if (movable->count_at == 0)
-        return keys_of_streams(words);
-    const uint32_t first = ASKED + movable->count_at + 1;
+        return keys_of_streams(words, name);
+    const uint32_t first = name + movable->count_at + 1;
     if (!word_number(word_at(words, first - 1), &count) || count < 0 ||
         count > words->count - first)
-        return (struct keys){0};
-    return (struct keys){first, (uint32_t)count, 1};
+        return (struct key_words){0};
+    return (struct key_words){first, (uint32_t)count, 1, kind->first == 1 ? name + 1 : 0};
 }
+
+/* Returns the description of the request's subcommand, or else that of its command. */
+static struct command_kind kind_of_request(
+    const struct command_kind *kind, const struct words *words, uint32_t name)
+{
+    for (size_t i = 0; i < COUNT_OF(subcommands) && name + 1 < words->count; i++) {
+        const char *verb = verb_of(&subcommands[i], kind);
+        if (verb != NULL && word_is(word_at(words, name + 1), verb))
+            return kind_of(&subcommands[i], *kind);
+    }
+    return as_shown(*kind);
+}
+
+struct key_words command_key_words(const struct command_kind *kind, const struct words *words)
+{
+    const struct command_kind described = kind_of_request(kind, words, 0);
+    return keys_of(&described, words, 0);
+}
+
+/* ---- GETKEYS ---- */
+
+#define ASKED 2u /* the word at which the command in question begins */
 
 /* Clients look for the words of these errors. */
 static void reply_keys(struct reply *reply, const struct words *words)
 {
     const struct command_kind *found = command_find(word_at(words, ASKED));
-    const int64_t given = words->count - ASKED;
     if (found == NULL) {
         reply_error(reply, "ERR Invalid command specified");
         return;
     }
-    struct command_kind kind = as_shown(*found);
-    for (size_t i = 0; i < COUNT_OF(subcommands) && given > 1; i++) {
-        const char *verb = verb_of(&subcommands[i], found);
-        if (verb != NULL && word_is(word_at(words, ASKED + 1), verb))
-            kind = kind_of(&subcommands[i], kind);
-    }
-    const bool fits = kind.arity < 0 ? given >= -kind.arity : given == kind.arity;
-    const struct keys keys = fits ? keys_of(&kind, words) : (struct keys){0};
+    const struct command_kind kind = kind_of_request(found, words, ASKED);
+    const struct key_words keys = keys_of(&kind, words, ASKED);
     if (kind.step == 0 && movable_of(&kind) == NULL) {
         reply_error(reply, "ERR The command has no key arguments");
     } else if (keys.step == 0) {
-        reply_error(
-            reply, "ERR Invalid %sarguments specified for command", fits ? "" : "number of ");
+        reply_error(reply, "ERR Invalid %sarguments specified for command",
+            command_has_arity(&kind, words->count - ASKED) ? "" : "number of ");
     } else {
-        const bool has_destination = kind.first == 1 && movable_of(&kind) != NULL;
-        reply_array(reply, (size_t)has_destination + keys.count);
-        if (has_destination)
-            reply_string(reply, word_at(words, ASKED + 1).at, word_at(words, ASKED + 1).bytes);
-        for (uint32_t i = 0; i < keys.count; i++) {
-            const struct word key = word_at(words, keys.first + i * keys.step);
+        reply_array(reply, key_words_count(keys));
+        for (uint32_t i = 0; i < key_words_count(keys); i++) {
+            const struct word key = word_at(words, key_words_at(keys, i));
             reply_string(reply, key.at, key.bytes);
         }
     }

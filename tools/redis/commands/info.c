@@ -225,7 +225,8 @@ static void run_info(struct command *command)
 
 bool info_must_wait(struct command *command)
 {
-    static const struct command_kind waiting = {.name = "info", .arity = -1, .run = run_info};
+    static const struct command_kind waiting = {
+        .name = "info", .arity = -1, .group = "server", .run = run_info};
     const struct connection *connection = command->connection;
     uint16_t bucket;
     if (!awaits_figures(command) ||

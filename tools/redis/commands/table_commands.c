@@ -344,8 +344,10 @@ static void reply_result(struct command *command, const struct torc_table_result
     }
 }
 
-static void ended(void *command, const struct torc_table_result *result)
+static void ended(void *context, const struct torc_table_result *result)
 {
+    struct command *command = context;
+    fence_write_end(&command->task.sent);
     reply_result(command, result);
     connection_answered(command);
 }
@@ -353,6 +355,7 @@ static void ended(void *command, const struct torc_table_result *result)
 static void ended_with_warning(void *context, const struct torc_table_result *result)
 {
     struct command *command = context;
+    fence_write_end(&command->task.sent);
     if (result->error == 0)
         reply_array(&command->reply, 2);
     reply_result(command, result);
@@ -363,8 +366,42 @@ static void ended_with_warning(void *context, const struct torc_table_result *re
     connection_answered(command);
 }
 
+/* ---- running ---- */
+
+bool table_only_indexes(const struct command_kind *kind)
+{
+    return strcmp(kind->name, "table.createindex") == 0 ||
+           strcmp(kind->name, "table.removeindex") == 0;
+}
+
+static void run_table(struct command *command);
+
+/* The keys of a call are not known in advance, so the table's name stands for all of them (P11).
+ * False: the command waits, or is answered. */
+static bool passes_fence(struct command *command)
+{
+    const bool writes =
+        (command->kind->flags & COMMAND_WRITE) != 0 && !table_only_indexes(command->kind);
+    struct torc_action *table = &command->plan.first_action;
+    *table = (struct torc_action){.verb = writes ? TORC_DO_PUT : TORC_DO_GET,
+        .bucket = command->bucket,
+        .key = word_bytes(word_at(&command->words, 1))};
+    if (table->key.bytes == 0) /* no table has that name */
+        return true;
+    const enum fence_verdict verdict = fence_check(command, table, 1, writes);
+    if (verdict == FENCE_WAIT && command->connection->door->now_ns < command->deadline_ns)
+        door_wait(command, run_table);
+    else if (verdict != FENCE_OPEN)
+        command_refuse(command, verdict == FENCE_WAIT ? ERROR_FENCED : ERROR_ABANDONED);
+    else if (writes)
+        fence_write_begin(&command->task.sent, command->connection, table, 1);
+    return verdict == FENCE_OPEN;
+}
+
 static void run_table(struct command *command)
 {
+    if (!passes_fence(command))
+        return;
     const uint64_t now_ns = command->connection->door->now_ns;
     struct texts texts = {0};
     struct torc_table_call call = {0};
@@ -383,6 +420,8 @@ static void run_table(struct command *command)
         error = table_submit(
             table, &call, &extras, extras.inspects ? ended_with_warning : ended, command);
     table_buffer_free(&texts.memory);
+    if (refusal != NULL || error != 0)
+        fence_write_end(&command->task.sent);
     if (refusal != NULL)
         command_refuse(command, refusal);
     else if (error == -TORC_EAGAIN && now_ns < command->deadline_ns)

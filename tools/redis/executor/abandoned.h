@@ -6,7 +6,8 @@
  * and never become shorter. Two rules prevent that:
  *
  *  - Abandoned jobs wait in a side queue, from which only one at a time enters the real one. They
- *    are not dropped, since a client may have closed only its sending side.
+ *    still run, since a client may have closed only its sending side. But a write that a later
+ *    command has overtaken is refused (fence.h).
  *  - If a client gives up while its job is being served, the next oldest are about to give up, too.
  *    So the next few turns go to the newest jobs.
  *

@@ -2,9 +2,11 @@
 #include "tools/redis/executor/job.h"
 
 #include <stddef.h>
+#include <string.h>
 #include <xxhash.h>
 
 #include "engine/base/assert.h"
+#include "engine/wire/actions.h"
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/executor/abandoned.h"
 #include "tools/redis/scripts/script.h"
@@ -62,6 +64,7 @@ void job_free(struct job *job)
         step_clear(&job->step[i]);
     script_run_free(job->script);
     view_free(&job->view);
+    job->view.memory.budget->used -= job->parts.reserved;
     budget_return(job->view.memory.budget, job, sizeof *job + job->capacity * sizeof *job->step);
 }
 
@@ -181,7 +184,10 @@ static enum step_result run_step(struct job *job, struct step *step)
         script_preload(door_of(job), step->plan.words);
     if (step->function == NULL)
         return STEP_REPLIED;
+    struct buffer_budget *budget = &door_of(job)->budget;
+    const bool before = budget_overdraw(budget, job->parts.has_begun && step->plan.takes);
     const enum step_result result = step_run(step, &job->view, fallback_step_mode(job));
+    budget_restore(budget, before);
     if (result == STEP_REPLIED && !job->is_alone)
         plan_clear(&step->plan);
     if (result == STEP_ASKS)
@@ -287,6 +293,86 @@ static bool must_queue(const struct job *job)
     return must && job->command->scan == NULL;
 }
 
+/* ---- closed connections ---- */
+
+static enum fence_verdict check_key(const struct job *job, const struct view_key *key)
+{
+    struct torc_action look = key->name;
+    look.verb = TORC_DO_LOOK;
+    return fence_check(job->command, &look, 1, job->may_write);
+}
+
+static void await_fence(struct command *command)
+{
+    struct job *job = command->job;
+    if (check_key(job, job->fenced) == FENCE_WAIT) {
+        if (door_of(job)->now_ns < command->deadline_ns) {
+            door_wait(command, await_fence);
+            return;
+        }
+        refuse(job, ERROR_FENCED);
+    }
+    job_resume(job);
+}
+
+/*
+ * Each task checks the fence itself. But a job must not wait there with a lane, a process or locks,
+ * which the earlier write may need. So it checks first, gives them up, and later starts over. An
+ * overtaken job also ends here before it has cost a round trip. False: it waits or has ended.
+ */
+static bool passes_fence(struct job *job, enum step_result result)
+{
+    const bool asks = result == STEP_ASKS;
+    for (const struct view_key *key = asks ? job->view.wanted : job->view.keys;
+         key != NULL && door_of(job)->fences.closed != 0;
+         key = asks ? key->next_wanted : key->next) {
+        const enum fence_verdict verdict = check_key(job, key);
+        if (verdict == FENCE_REFUSED) {
+            refuse(job, ERROR_ABANDONED);
+        } else if (verdict == FENCE_WAIT) {
+            job_leave_queues(job);
+            view_unlock(&job->view);
+            job->fenced = key;
+            door_wait(job->command, await_fence);
+        }
+        if (verdict != FENCE_OPEN)
+            return false;
+    }
+    return true;
+}
+
+/* ---- replies ---- */
+
+/* Rule P13. A job that has lost one of its replies must not commit. */
+static bool has_cut_reply(const struct job *job)
+{
+    for (uint32_t i = 0; i < job->count; i++)
+        if (job->step[i].reply.is_cut)
+            return true;
+    return false;
+}
+
+/* True if the step's reply has strings, or will get values from the commit. */
+static bool returns_data(const struct step *step)
+{
+    const struct buffer *reply = &step->reply.buffer;
+    for (uint32_t i = 0; i < step->plan.actions && step->done != NULL; i++) {
+        const struct torc_action *action = &step->plan.action[i];
+        if (!wire_action_writes(action) && action->verb != TORC_DO_LOOK)
+            return true;
+    }
+    return reply->used != 0 && memchr(reply->bytes, '$', reply->used) != NULL;
+}
+
+/* A MULTI or script can also take data without a pop, as by LRANGE and DEL. */
+static bool reads_and_removes(const struct job *job)
+{
+    for (uint32_t i = 0; i < job->count && job->view.removes && !job->is_alone; i++)
+        if (returns_data(&job->step[i]))
+            return true;
+    return false;
+}
+
 /* ---- failures ---- */
 
 static void conflict(struct job *job)
@@ -342,9 +428,11 @@ static void committed(struct view *view)
 {
     struct job *job = view->command->job;
     if (take_verdict(job)) {
+        const bool before = budget_overdraw(view->memory.budget, view->takes);
         for (uint32_t i = 0; i < job->count; i++)
             if (job->step[i].done != NULL)
                 step_committed(&job->step[i]);
+        budget_restore(view->memory.budget, before);
         job->is_stale = parts_go_on(job);
         if (!job->is_stale)
             end(job, JOB_DONE);
@@ -365,15 +453,18 @@ static void work(struct job *job)
     const enum step_result result = run_steps(job);
     if (job->has_ended || result == STEP_PAUSES)
         return;
-    if (view->lacks_memory) {
+    if (view->lacks_memory || (result != STEP_ASKS && view->writes != 0 && has_cut_reply(job))) {
         refuse(job, ERROR_NO_MEMORY);
     } else if (result == STEP_ASKS) {
         job->asked_ns = door_of(job)->now_ns;
-        if ((!may_lose(job) || has_turn(job)) && script_run_may_ask(job))
+        if ((!may_lose(job) || has_turn(job)) && passes_fence(job, result) &&
+            script_run_may_ask(job))
             view_ask(view, answered);
     } else if (!fallback_may_commit(job)) {
         job->is_stale = job->has_work = true;
-    } else if (job->parts.has_begun || !must_queue(job) || has_turn(job)) {
+    } else if ((job->parts.has_begun || !must_queue(job) || has_turn(job)) &&
+               passes_fence(job, result)) {
+        view->takes |= reads_and_removes(job);
         view_commit(
             view, job->is_alone ? 0 : TORC_LIST_NO_VERSIONS, fallback_may_divide(job), committed);
     }

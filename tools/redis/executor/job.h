@@ -53,6 +53,7 @@ struct job {
     uint32_t round_trips, steps_read_ahead; /* of this attempt */
     uint64_t random, asked_ns;
     uint16_t bucket;
+    const struct view_key *fenced; /* for which it waits behind a closed connection */
     struct lane_turn turn;
     struct step step[];
 };

@@ -9,6 +9,8 @@
 #include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
 
+#define ELEMENT_REPLY_BYTES 40u /* that a reply has beyond an element: its length, and a score */
+
 bool parts_shrink(struct job *job, const struct task *task)
 {
     struct fallback *fallback = &job->fallback;
@@ -40,11 +42,24 @@ static void log_parts(const struct job *job)
         connection->id, job->command->kind->name);
 }
 
+/* Once that uses up the budget, the next part is refused, and the pop ends with what it has. */
+static void reserve_reply(struct job *job)
+{
+    const struct plan *plan = &job->step->plan;
+    for (uint32_t i = 0; i < plan->count && plan->takes; i++) {
+        const struct torc_done *done = &plan->done[i];
+        const size_t bytes = done->elements.bytes + (size_t)done->number * ELEMENT_REPLY_BYTES;
+        job->parts.reserved += bytes;
+        plan->memory.budget->used += bytes;
+    }
+}
+
 bool parts_go_on(struct job *job)
 {
     if (!job->fallback.may_part || job->step->next != PLAN_PART)
         return false;
     log_parts(job);
+    reserve_reply(job);
     job->parts.plan = job->step->plan;
     job->parts.reply_bytes = job->step->reply.buffer.used;
     job->parts.has_begun = true;
@@ -66,21 +81,37 @@ void parts_resume(struct job *job)
     job->step->reply.buffer.used = parts->reply_bytes;
 }
 
+/* Lets a pop reply with the elements of the parts that are confirmed (rule P14). */
+static void reply_with_parts(struct job *job)
+{
+    struct step *step = job->step;
+    const bool before = budget_overdraw(step->plan.memory.budget, true);
+    parts_resume(job);
+    step->plan.must_stop = true;
+    step->next = plan_call(&step->plan, step->function);
+    TORC_ASSERT(step->next == PLAN_REPLIED);
+    budget_restore(step->plan.memory.budget, before);
+}
+
 bool parts_conclude(struct job *job)
 {
     struct reply *reply = &job->command->reply;
     char cause[400];
-    if (!job->parts.has_begun || !job->may_write || reply->buffer.used <= 3 ||
-        reply->buffer.bytes[1] == 'U')
+    if (!job->parts.has_begun || !job->may_write || reply->buffer.used <= 3)
         return false;
+    const bool is_unknown = reply->buffer.bytes[1] == 'U';
     if (job->parts.plan.may_stop) {
+        if (is_unknown)
+            (void)fprintf(stderr,
+                "torc-redis: the cluster cannot tell what the last part of a %s of client %" PRIu64
+                " has removed, so those elements may be lost\n",
+                job->command->kind->name, job->command->connection->id);
         reply_rewind(reply, 0);
-        parts_resume(job);
-        job->step->plan.must_stop = true;
-        job->step->next = plan_call(&job->step->plan, job->step->function);
-        TORC_ASSERT(job->step->next == PLAN_REPLIED);
+        reply_with_parts(job);
         return true;
     }
+    if (is_unknown)
+        return false;
     /* Clients repeat a command by the first word of its error, which must not stay then. */
     snprintf(cause, sizeof cause, "%.*s", (int)reply->buffer.used - 3,
         (const char *)reply->buffer.bytes + 1);

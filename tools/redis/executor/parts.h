@@ -17,6 +17,7 @@ struct parts {
     /* Where the plan then begins again. */
     struct plan plan;
     size_t reply_bytes;
+    size_t reserved; /* bytes of the budget, for the reply to the elements taken so far */
 };
 
 /* The task was too large for a list. False: nothing smaller can be tried. */

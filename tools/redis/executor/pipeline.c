@@ -196,6 +196,7 @@ static bool batch_begin(struct connection *connection, uint16_t bucket, uint32_t
         if (i->plan.actions != 0)
             memcpy(action + first->task.count, i->plan.action, i->plan.actions * sizeof *action);
         first->task.count += i->plan.actions;
+        first->task.takes |= i->plan.takes;
         command_set_running(i);
     }
     connection->waiting = end;

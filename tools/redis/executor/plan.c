@@ -81,6 +81,12 @@ static bool is_possible(struct plan *plan, const struct torc_action *action)
     return false;
 }
 
+static bool takes(const struct torc_action *action)
+{
+    return (action->flags & TORC_RETURNS) != 0 ||
+           (action->flags & (TORC_REMOVES | TORC_COUNTS)) == TORC_REMOVES;
+}
+
 enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct plan *plan))
 {
     plan->actions = plan->unseen = 0;
@@ -92,9 +98,11 @@ enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct pl
         return plan_refuse(plan, ERROR_NO_MEMORY);
     }
     TORC_ASSERT(next != PLAN_PART || plan->portion != PLAN_WHOLE);
-    for (uint32_t i = 0; i < plan->actions && next != PLAN_REPLIED; i++)
+    for (uint32_t i = 0; i < plan->actions && next != PLAN_REPLIED; i++) {
         if (!is_possible(plan, &plan->action[i]))
             return PLAN_REPLIED;
+        plan->takes |= takes(&plan->action[i]);
+    }
     return next;
 }
 
@@ -113,5 +121,5 @@ void plan_clear(struct plan *plan)
     plan->round = plan->count = plan->actions = plan->capacity = 0;
     plan->done = NULL;
     plan->long_round = NULL;
-    plan->lacks_memory = plan->may_stop = plan->must_stop = false;
+    plan->lacks_memory = plan->takes = plan->may_stop = plan->must_stop = false;
 }

@@ -98,7 +98,7 @@ struct plan {
     /* A round must set this if the plan will look at the rank that ELEMENT tells. */
     bool needs_ranks;
 
-    /* A pop sets `may_stop`. If a later part (parts.h) is refused, the plan begins again behind the
+    /* A pop sets `may_stop`. If a later part (parts.h) fails, the plan begins again behind the
      * last good one with `must_stop`, and replies with the elements that it has taken. */
     bool may_stop, must_stop;
 
@@ -113,6 +113,7 @@ struct plan {
     uint32_t actions, capacity;
     struct long_round *long_round; /* NULL, unless long_strings.c has rewritten the round */
     bool lacks_memory;
+    bool takes; /* a round so far returns what it removes or replaces, as a pop does */
     struct scratch memory;
 };
 

@@ -81,14 +81,20 @@ enum plan_next command_first_round(
     plan->bucket = command->bucket;
     plan->portion = PLAN_WHOLE;
     plan->memory.budget = &door->budget;
-    return plan_call(plan, function);
+    const bool before = budget_overdraw(&door->budget, command->puts_back);
+    const enum plan_next next = plan_call(plan, function);
+    budget_restore(&door->budget, before);
+    return next;
 }
 
 void command_write_reply(struct command *command, const struct torc_done *done)
 {
     command->plan.done = done;
     command->plan.count = command->plan.actions;
+    struct buffer_budget *budget = command->reply.buffer.budget;
+    const bool before = budget_overdraw(budget, command->plan.takes);
     const enum plan_next next = plan_call(&command->plan, command->function);
+    budget_restore(budget, before);
     TORC_ASSERT(next == PLAN_REPLIED);
     command->reply.is_cut |= command->plan.lacks_memory;
 }
@@ -149,6 +155,7 @@ void command_plan(struct command *command, enum plan_next (*function)(struct pla
         .count = command->plan.actions,
         .flags = command->kind->run == NULL ? TORC_LIST_NO_VERSIONS : 0,
         .may_divide = (command->kind->flags & COMMAND_EACH_KEY) != 0,
+        .takes = command->plan.takes,
         .ended = task_ended};
     const bool is_direct = next == PLAN_LAST && command->task.count != 0;
     if (is_direct && has_lists && must_queue(command))

@@ -32,6 +32,7 @@ enum step_result step_run(struct step *step, struct view *view, unsigned mode)
             step->next = long_strings_call(plan, step->function, view->long_strings);
             if (step->next == PLAN_REPLIED) {
                 buffer_free(&step->reused);
+                view->lacks_memory |= plan->lacks_memory; /* its writes must not be committed */
                 return STEP_REPLIED;
             }
             step->done = room_for_results(step, mode);

@@ -5,6 +5,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/actions.h"
+#include "lib/client/client_act.h"
 #include "tools/redis/executor/abandoned.h"
 #include "tools/redis/executor/fallback.h"
 #include "tools/redis/session/connection.h"
@@ -12,6 +13,9 @@
 
 #define PARTS_MAX   256u        /* of a divided task that are under way */
 #define NO_LISTS_NS 1000000000u /* after which a cluster that has refused a list gets another */
+
+/* How long after its deadline a write may still fetch the data that it has taken. */
+#define RESULTS_NS UINT64_C(60000000000)
 
 static void divide(struct task *task);
 
@@ -38,22 +42,50 @@ static void note_done(const struct task *task)
             wait_note_write(connection, task->action[i].bucket, task->action[i].key);
 }
 
-/* ---- writes whose outcome is unknown ---- */
+/* ---- writes under way ---- */
 
-/* True if the task had ended before, and this is a later answer to its write. */
-static bool is_settling(struct task *task, const struct torc_result *result)
+/* libtorc fetches long results after the write, and would give them up at the deadline. */
+static void count_taking(struct login *login, int change)
 {
-    if (TORC_LIKELY(task->unsettled.command == NULL))
-        return false;
-    if (!unsettled_goes_on(task->unsettled.login, result))
-        unsettled_end(&task->unsettled);
-    return true;
+    login->taking += change;
+    client_prolong_results(login->client, login->taking != 0 ? RESULTS_NS : 0);
 }
 
-static void begin_settling(struct task *task, const struct torc_result *result)
+static void note_sent(struct task *task)
 {
-    if (task->writes && unsettled_goes_on(task->command->connection->login, result))
-        unsettled_begin(&task->unsettled, task->command, task->action, task->count);
+    struct connection *connection = task->command->connection;
+    fence_write_begin(&task->sent, connection, task->action, task->count);
+    if (task->takes)
+        count_taking(connection->login, 1);
+}
+
+static bool awaits_outcome(const struct task *task)
+{
+    const struct command_hooks *hooks = task->command->hooks;
+    return task->takes || (hooks != NULL && hooks->awaits_outcome);
+}
+
+/* Call with each result from libtorc. A write whose outcome is unknown gets further ones, until it
+ * is settled. Returns true for the one result with which the task goes on. */
+static bool takes_result(struct task *task, const struct torc_result *result)
+{
+    if (!task->writes)
+        return true;
+    if (TORC_UNLIKELY(task->unsettled.command != NULL)) {
+        const bool awaits = awaits_outcome(task);
+        if (unsettled_goes_on(task->unsettled.login, result))
+            return false;
+        unsettled_end(&task->unsettled); /* may free a task that has ended */
+        return awaits;
+    }
+    struct login *login = task->command->connection->login;
+    fence_write_end(&task->sent);
+    if (task->takes)
+        count_taking(login, -1);
+    if (TORC_LIKELY(!unsettled_goes_on(login, result)))
+        return true;
+    unsettled_begin(&task->unsettled, task->command, task->action, task->count);
+    return !awaits_outcome(task);
 }
 
 /* ---- plain calls ---- */
@@ -142,7 +174,7 @@ static void called(void *context, const struct torc_called *called)
 {
     struct task *task = context;
     const struct torc_result *result = &called->result;
-    if (is_settling(task, result))
+    if (!takes_result(task, result))
         return;
     if (TORC_UNLIKELY(result->status == TORC_STATUS_WRONG_TYPE)) {
         task->needs_list = true;
@@ -153,7 +185,6 @@ static void called(void *context, const struct torc_called *called)
     struct torc_done done[2];
     struct torc_acted acted = {.outcome = TORC_DONE, .done = done, .count = task->count};
     if (TORC_UNLIKELY(!is_answer(result))) {
-        begin_settling(task, result);
         acted = (struct torc_acted){.outcome = result->outcome, .status = result->status};
     } else if (first->verb == TORC_DO_EXPECT &&
                (task->count == 1 ? result->version != (uint64_t)first->number
@@ -205,9 +236,7 @@ static void acted(void *context, const struct torc_acted *acted)
 {
     struct task *task = context;
     const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
-    const bool awaits = task->command->hooks != NULL && task->command->hooks->awaits_outcome;
-    if ((is_settling(task, &result) && (!awaits || task->unsettled.command != NULL)) ||
-        goes_on(task, acted))
+    if ((task->unsettled.command == NULL && goes_on(task, acted)) || !takes_result(task, &result))
         return;
     struct door *door = task->command->connection->door;
     const bool is_refused = acted->outcome == TORC_REFUSED;
@@ -217,9 +246,6 @@ static void acted(void *context, const struct torc_acted *acted)
     } else if (is_refused && acted->status == TORC_STATUS_UPGRADE) {
         door->lists_ns = door->now_ns + NO_LISTS_NS;
     }
-    begin_settling(task, &result);
-    if (awaits && task->unsettled.command != NULL)
-        return;
     if (!is_refused || !fallback_to_calls(task, acted->status))
         task->ended(task, acted);
     else if (can_divide(task))
@@ -266,18 +292,38 @@ uint64_t task_deadline_ns(const struct task *task)
     return task->give_up_ns != 0 ? task->give_up_ns : task->command->deadline_ns;
 }
 
+/* Returns why the task must not be sent, or OK. Data is taken only if its reply can still get
+ * memory (rule P13), and has somebody who waits for it. */
+static enum torc_status objection_to(const struct task *task)
+{
+    struct connection *connection = task->command->connection;
+    const struct door *door = connection->door;
+    if (task->takes && door->budget.used >= door->budget.max)
+        return TASK_NO_MEMORY;
+    if (TORC_LIKELY(door->fences.closed == 0))
+        return TORC_STATUS_OK;
+    connection->fence.is_overtaken |= task->takes && command_is_abandoned(task->command);
+    const enum fence_verdict verdict =
+        fence_check(task->command, task->action, task->count, task->writes);
+    if (verdict == FENCE_OPEN)
+        return TORC_STATUS_OK;
+    return verdict == FENCE_WAIT ? TASK_FENCED : TASK_ABANDONED;
+}
+
 /* False: the torc client has no place for another call. */
 static bool try_to_submit(struct task *task)
 {
     struct door *door = task->command->connection->door;
     const uint64_t deadline_ns = task_deadline_ns(task);
-    task->is_held =
-        unsettled_holds(door, task->command->connection->login, task->action, task->count);
-    if (deadline_ns <= door->now_ns) {
-        refuse(task, TORC_STATUS_TIMED_OUT);
+    const enum torc_status objection = objection_to(task);
+    const bool is_refused = objection != TORC_STATUS_OK && objection != TASK_FENCED;
+    task->is_held = !is_refused && unsettled_holds(door, task->command->connection->login,
+                                       task->action, task->count);
+    if (is_refused || deadline_ns <= door->now_ns) {
+        refuse(task, objection != TORC_STATUS_OK ? objection : TORC_STATUS_TIMED_OUT);
         return true;
     }
-    if (task->is_held) {
+    if (task->is_held || objection == TASK_FENCED) {
         task->next = NULL;
         *door->held_last = task;
         door->held_last = &task->next;
@@ -289,7 +335,9 @@ static bool try_to_submit(struct task *task)
         operation != 0 && (operation != TORC_OPERATION_LOOK || door_lacks_lists(door));
     const int result = is_call ? submit_call(task, operation, deadline_ns - door->now_ns)
                                : submit_list(task, deadline_ns - door->now_ns);
-    if (result == -TORC_ETOOBIG)
+    if (result == 0 && task->writes)
+        note_sent(task);
+    else if (result == -TORC_ETOOBIG)
         refuse(task, TORC_STATUS_TOO_LARGE);
     else if (result == -TORC_ENOMEM)
         refuse(task, TASK_NO_MEMORY);
@@ -328,6 +376,7 @@ void task_submit(struct task *task)
     TORC_ASSERT(task->count != 0 && task->unsettled.command == NULL);
     for (uint32_t i = 0; i < task->count && !task->writes; i++)
         task->writes = wire_action_writes(&task->action[i]) && task->way != TASK_IN_TX;
+    task->takes &= task->writes;
     if (TORC_UNLIKELY(
             door_lacks_lists(task->command->connection->door) || task->command->reads_locally) &&
         can_divide(task))
@@ -426,6 +475,10 @@ void task_reply_failure(
     }
     if (task->is_held)
         reply_error(reply, ERROR_UNSETTLED);
+    else if (acted->status == TASK_FENCED)
+        reply_error(reply, ERROR_FENCED);
+    else if (acted->status == TASK_ABANDONED)
+        reply_error(reply, ERROR_ABANDONED);
     else if (acted->status == TASK_NO_MEMORY)
         reply_error(reply, ERROR_NO_MEMORY);
     else if (acted->status == TORC_STATUS_FULL && acted->outcome == TORC_REFUSED && has_collection)

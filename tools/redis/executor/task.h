@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A task is one list of actions on its way to the cluster and back. It waits behind unsettled
- * writes, and for a place in the torc client. A list that a plain call can do travels as one: that
- * is faster, and works before an upgrade is finished.
+ * writes and those of closed connections, and for a place in the torc client. A list that a plain
+ * call can do travels as one: that is faster, and works before an upgrade is finished.
  */
 #ifndef EXECUTOR_TASK_H
 #define EXECUTOR_TASK_H
 
 #include <torc/tx.h>
 
+#include "tools/redis/executor/fence.h"
 #include "tools/redis/executor/marks.h"
 #include "tools/redis/executor/unsettled.h"
 #include "tools/redis/protocol/reply.h"
 
-/* In place of a status: the door has no memory left. */
+/* In place of a status: the door has no memory left, or fence.h has kept the task back. */
 #define TASK_NO_MEMORY ((enum torc_status)TORC_STATUS_OWN_LAST)
+#define TASK_FENCED    ((enum torc_status)(TORC_STATUS_OWN_LAST - 1))
+#define TASK_ABANDONED ((enum torc_status)(TORC_STATUS_OWN_LAST - 2))
 
 enum task_way {
     TASK_ALONE = 0,
@@ -37,6 +40,9 @@ struct task {
     /* It reads at level local, so it waits for no transaction. It must be short: libtorc makes a
      * log entry of a list beyond TORC_KEY_BYTES_MAX. */
     bool is_local;
+    /* It removes data that only its command's reply will have. Once it is sent, it ends only when
+     * its outcome is known, however late that is (rule P14). */
+    bool takes;
     /* If not 0: it is refused at this time, which is before the command's deadline. Only a write
      * whose outcome is unknown then goes on. */
     uint64_t give_up_ns;
@@ -48,6 +54,7 @@ struct task {
     bool needs_list;   /* a plain call cannot tell a long string from a collection */
     struct task *next; /* of login->delayed, or of door->held */
     struct mark mark;  /* of a plain call, when it was submitted */
+    struct fence_write sent;
     struct unsettled unsettled;
 };
 

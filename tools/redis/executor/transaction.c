@@ -8,6 +8,7 @@
 #include "tools/redis/commands/keys.h"
 #include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
+#include "tools/redis/session/errors.h"
 
 /* ---- its memory ---- */
 
@@ -127,6 +128,7 @@ bool transaction_queue(struct command *command)
     *transaction->last = queued;
     transaction->last = &queued->next;
     transaction->count++;
+    command->is_queued = true;
     reply_simple(&command->reply, "QUEUED");
     return true;
 }
@@ -221,6 +223,21 @@ void answer_unwatch(struct command *command)
     reply_simple(&command->reply, "OK");
 }
 
+/* ---- the reply of EXEC ---- */
+
+/* Moves the reply of one command into it. If that had no memory, only this command gets an error.
+ * So the client still gets what the others have removed (rule P13). */
+static void add_reply(struct command *exec, const struct command_kind *kind, struct reply *reply)
+{
+    struct buffer_budget *budget = exec->transaction->budget;
+    const bool before = budget_overdraw(budget, exec->transaction->must_stay_whole);
+    if (reply->is_cut && exec->transaction->must_stay_whole)
+        reply_no_memory(reply, kind);
+    reply_move(&exec->reply, reply);
+    buffer_free(&reply->buffer);
+    budget_restore(budget, before);
+}
+
 /* ---- EXEC command by command ---- */
 
 static void go_on(struct command *exec);
@@ -231,7 +248,7 @@ static void part_answered(struct command *part)
     struct command *exec = part->parent;
     if (exec->connection->door->now_ns < part->deadline_ns)
         command_extend(exec);
-    reply_move(&exec->reply, &part->reply);
+    add_reply(exec, part->kind, &part->reply);
     exec->transaction->part = NULL;
     command_free(part);
     go_on(exec);
@@ -270,6 +287,8 @@ static void go_on(struct command *exec)
 
 static void split(struct command *exec)
 {
+    for (const struct queued *i = exec->transaction->first; i != NULL; i = i->next)
+        exec->transaction->must_stay_whole |= (i->kind->flags & COMMAND_WRITE) != 0;
     reply_rewind(&exec->reply, 0);
     reply_array(&exec->reply, exec->transaction->count);
     go_on(exec);
@@ -284,18 +303,21 @@ static void refuse(struct command *exec, const char *error)
 }
 
 /* Commands without keys do their work now that it is sure. */
-static void reply_steps(struct command *exec, const struct job *job)
+static void reply_steps(struct command *exec, struct job *job)
 {
+    exec->transaction->must_stay_whole = job->view.takes;
     reply_array(&exec->reply, exec->transaction->count);
-    for (const struct step *step = job->step; step != job->step + job->count; step++) {
+    for (struct step *step = job->step; step != job->step + job->count; step++) {
         const struct words *words = step->plan.words;
-        if (step->kind->answer != NULL)
-            connection_answer_part(exec->connection, step->kind, words, &exec->reply);
-        else
-            reply_move(&exec->reply, &step->reply);
+        if (step->kind->answer != NULL) {
+            step->reply.is_resp3 = exec->reply.is_resp3;
+            connection_answer_part(exec->connection, step->kind, words, &step->reply);
+            exec->reply.is_resp3 = step->reply.is_resp3; /* HELLO changes it */
+        }
         if (step->kind->run == run_select && !step->reply.is_cut &&
             step->reply.buffer.bytes[0] == '+')
             exec->connection->database = (int16_t)database_number(word_at(words, 1), NULL);
+        add_reply(exec, step->kind, &step->reply);
     }
 }
 

@@ -39,6 +39,7 @@ struct transaction {
 
     struct command *part; /* the command under way, where they run one by one */
     bool is_working;
+    bool must_stay_whole; /* the reply may have data that is gone from the cluster */
 };
 
 /* True: the connection is in a MULTI, which took the command and answered it. */

@@ -66,10 +66,15 @@ void view_drop_writes(struct view *view)
     }
 }
 
-void view_free(struct view *view)
+void view_unlock(struct view *view)
 {
     torc_tx_rollback(view->tx);
     view->tx = NULL;
+}
+
+void view_free(struct view *view)
+{
+    view_unlock(view);
     view_drop_writes(view);
     scratch_free(&view->memory);
     scratch_free(&view->requests);
@@ -429,8 +434,10 @@ enum view_result view_apply(
     const bool defers = use != VIEW_NEEDS_RESULTS;
     bool are_known = true, is_known = true;
     view->writes += plan_writes(plan);
+    view->takes |= plan->takes;
     for (uint32_t i = 0; i < plan->actions; i++) {
         view->adds |= adds(&plan->action[i]);
+        view->removes |= wire_action_writes(&plan->action[i]) && !adds(&plan->action[i]);
         if (!defers && may_cache(plan, &plan->action[i]))
             view_read_ahead(view, &plan->action[i], true);
     }

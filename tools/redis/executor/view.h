@@ -108,6 +108,8 @@ struct view {
     uint64_t now_ms;
     uint64_t writes;   /* rounds that had one */
     bool adds;         /* one of them does more than remove */
+    bool removes;      /* one of them removes a key or elements */
+    bool takes;        /* as in task.h, for the commit */
     bool has_deferred; /* a result was left to the commit */
     bool may_peek, has_peeked;
     bool must_check;   /* the commit checks even a single read */
@@ -140,6 +142,9 @@ static inline bool view_holds(const struct view *view)
 
 /* Rolls the transaction back. No request may be under way. Only view_init may follow. */
 void view_free(struct view *view);
+
+/* Rolls the transaction back, which unlocks its keys. Only view_restart or view_free may follow. */
+void view_unlock(struct view *view);
 
 /* Forgets all writes. What was read stays, and the commit still expects it. */
 void view_drop_writes(struct view *view);

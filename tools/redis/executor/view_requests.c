@@ -413,6 +413,7 @@ void view_commit(
         .flags = flags,
         .way = needs_tx(view, pending) ? TASK_COMMIT : TASK_ALONE,
         .tx = &view->tx,
+        .takes = view->takes,
         .ended = committed,
         .context = view};
     if (action == NULL || view->lacks_memory || (task->way == TASK_COMMIT && !begin_tx(view))) {

@@ -64,6 +64,14 @@ size_t backlog_take(struct input_backlog *backlog, uint8_t *into, size_t bytes_m
     return bytes;
 }
 
+void backlog_copy(const struct input_backlog *backlog, uint8_t *into)
+{
+    for (const struct backlog_chunk *i = backlog->first; i != NULL; i = i->next) {
+        memcpy(into, i->bytes + i->begin, i->end - i->begin);
+        into += i->end - i->begin;
+    }
+}
+
 void backlog_clear(struct input_backlog *backlog)
 {
     while (backlog->first != NULL)

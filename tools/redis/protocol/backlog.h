@@ -28,6 +28,9 @@ void backlog_added(struct input_backlog *backlog, size_t bytes);
 /* Moves the oldest bytes to `into`: 1 to `bytes_max`. Returns how many. It must not be empty. */
 size_t backlog_take(struct input_backlog *backlog, uint8_t *into, size_t bytes_max);
 
+/* Copies all bytes to `into`, and keeps them. */
+void backlog_copy(const struct input_backlog *backlog, uint8_t *into);
+
 void backlog_clear(struct input_backlog *backlog);
 
 #endif

@@ -11,7 +11,7 @@
 
 static bool is_allowed(const struct buffer_budget *budget, size_t bytes)
 {
-    return bytes <= BUFFER_SMALL_BYTES ||
+    return bytes <= BUFFER_SMALL_BYTES || budget->may_overdraw ||
            (budget->used <= budget->max && bytes <= budget->max - budget->used);
 }
 

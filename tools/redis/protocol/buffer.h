@@ -14,7 +14,22 @@
 /* What all buffers of one event loop take. */
 struct buffer_budget {
     size_t used, max; /* bytes */
+    bool may_overdraw;
 };
+
+/* Data that has left the cluster must reach its client, so its reply may exceed the limit (rule
+ * P13). If `is_needed`, lifts the limit until budget_restore, which gets the returned value. */
+static inline bool budget_overdraw(struct buffer_budget *budget, bool is_needed)
+{
+    const bool before = budget->may_overdraw;
+    budget->may_overdraw |= is_needed;
+    return before;
+}
+
+static inline void budget_restore(struct buffer_budget *budget, bool before)
+{
+    budget->may_overdraw = before;
+}
 
 /* Buffers up to this size are outside the limit: what is left to say then always finds memory. */
 #define BUFFER_SMALL_BYTES 1024u

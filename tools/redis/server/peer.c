@@ -26,6 +26,7 @@
 #define HOLD_NS       (SECOND_NS / 20) /* for which answers wait for the rest of their pipeline, */
 #define HOLD_BYTES    16384u           /* unless they are so many */
 #define DISCARD_BYTES 65536u           /* at a time */
+#define CLOSES_MAX    64               /* likewise */
 
 enum peer_phase {
     PEER_HANDSHAKE, /* the handshake of TLS is under way */
@@ -53,9 +54,9 @@ struct peer {
 /* How an attempt to move bytes ended. */
 enum transfer { TRANSFER_DONE, TRANSFER_LATER, TRANSFER_END, TRANSFER_FAILED };
 
-void peers_init(struct peers *peers, struct door *door, int epoll)
+void peers_init(struct peers *peers, struct door *door, int epoll, int closes)
 {
-    *peers = (struct peers){.door = door, .epoll = epoll};
+    *peers = (struct peers){.door = door, .epoll = epoll, .closes = closes};
     TAILQ_INIT(&peers->anonymous.list);
     TAILQ_INIT(&peers->leaving.list);
     TAILQ_INIT(&peers->holding.list);
@@ -343,7 +344,9 @@ void peers_admit(struct peers *peers, int descriptor, struct tls *tls)
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     keep_alive(descriptor);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = peer};
-    if (epoll_ctl(peers->epoll, EPOLL_CTL_ADD, descriptor, &event) != 0)
+    struct epoll_event closing = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.ptr = peer};
+    if (epoll_ctl(peers->epoll, EPOLL_CTL_ADD, descriptor, &event) != 0 ||
+        epoll_ctl(peers->closes, EPOLL_CTL_ADD, descriptor, &closing) != 0)
         peer_lose(peer);
 }
 
@@ -366,6 +369,33 @@ static bool answers_proxy(struct peer *peer)
     return true;
 }
 
+/* If the client has only finished sending, later commands wait for the keys of all its requests.
+ * So those are read now. The socket's buffer limits how many there can be. */
+static void take_close(struct peer *peer, uint32_t events)
+{
+    struct connection *connection = peer->connection;
+    if (peer->phase == PEER_HANDSHAKE || !peer->has_spoken || (events & (EPOLLERR | EPOLLHUP)) != 0)
+        peer_serve(peer, events);
+    if (peer->phase != PEER_SERVING)
+        return;
+    connection->is_draining = !connection_has_waited(connection);
+    while (receive(peer))
+        continue;
+    connection->is_draining = false;
+    connection_hang_up(connection);
+    connection_touch(connection);
+}
+
+void peers_take_closes(struct peers *peers)
+{
+    struct epoll_event events[CLOSES_MAX];
+    for (int count = CLOSES_MAX; count == CLOSES_MAX;) {
+        count = epoll_wait(peers->closes, events, CLOSES_MAX, 0);
+        for (int i = 0; i < count; i++)
+            take_close(events[i].data.ptr, events[i].events);
+    }
+}
+
 void peer_serve(struct peer *peer, uint32_t events)
 {
     size_t moved;
@@ -382,8 +412,6 @@ void peer_serve(struct peer *peer, uint32_t events)
             (void)receive(peer);
         else if ((events & EPOLLRDHUP) != 0 && blocking_is_waiting(peer->connection))
             end_input(peer);
-        else if ((events & EPOLLRDHUP) != 0)
-            connection_hang_up(peer->connection);
         connection_touch(peer->connection);
         return;
     case PEER_LEAVING: {
@@ -428,10 +456,11 @@ static void settle(struct peer *peer)
     if (!connection_is_over(connection)) {
         enter(peer, peer->phase); /* it may have logged in or out */
         const bool is_blocked = connection->sent != connection->out.used && !peer->holds;
-        /* A client may leave while its pipeline waits in a queue or behind a blocking command. */
-        const bool is_news = connection->hang_up == HANG_UP_NONE || blocking_is_waiting(connection);
+        /* A client may leave while its pipeline waits behind a blocking command. */
         const uint32_t leaves =
-            is_news && !connection->has_finished && !is_blocked ? (uint32_t)EPOLLRDHUP : 0;
+            blocking_is_waiting(connection) && !connection->has_finished && !is_blocked
+                ? (uint32_t)EPOLLRDHUP
+                : 0;
         if (peer->phase == PEER_SERVING)
             watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : leaves) |
                             (is_blocked ? (uint32_t)EPOLLOUT : 0));

@@ -26,6 +26,7 @@ struct peer_queue {
 struct peers {
     struct door *door;
     int epoll;                   /* its events for a peer have the peer as their pointer */
+    int closes;                  /* another epoll, which reports once that a client has closed */
     struct peer_queue anonymous; /* in their handshake, or without a login that they need */
     struct peer_queue leaving;
     struct peer_queue holding; /* with answers that wait for the rest of their pipeline */
@@ -34,7 +35,7 @@ struct peers {
     uint64_t next_log_ns;      /* no failed handshake is logged before */
 };
 
-void peers_init(struct peers *peers, struct door *door, int epoll);
+void peers_init(struct peers *peers, struct door *door, int epoll, int closes);
 
 /*
  * True if another anonymous peer is allowed. At the limit it closes the oldest one, provided that
@@ -44,6 +45,10 @@ bool peers_make_space(struct peers *peers);
 
 /* Takes a socket that was accepted, or refuses and closes it. `tls` NULL: the client uses none. */
 void peers_admit(struct peers *peers, int descriptor, struct tls *tls);
+
+/* Handles all events of `closes`. Call it before the other events of a turn, since their commands
+ * may have been sent after those closes (fence.h). */
+void peers_take_closes(struct peers *peers);
 
 /* Handles what epoll says of a peer. */
 void peer_serve(struct peer *peer, uint32_t events);

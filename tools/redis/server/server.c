@@ -34,7 +34,8 @@ enum source {
     SOURCE_LISTENER,
     SOURCE_TORC,
     SOURCE_SCRIPT,
-    SOURCE_ROUND
+    SOURCE_ROUND,
+    SOURCE_CLOSES
 };
 
 struct server {
@@ -153,7 +154,8 @@ static void take_event(struct server *server, const struct epoll_event *event)
         for (uint32_t i = 0; i < sandbox->places; i++)
             sandbox->process[i].is_readable |= sandbox->process[i].socket == descriptor;
         return;
-    case SOURCE_ROUND: /* rounds_step takes the answer */
+    case SOURCE_CLOSES: /* they came first */
+    case SOURCE_ROUND:  /* rounds_step takes the answer */
         return;
     default:
         peer_serve(event->data.ptr, event->events);
@@ -198,6 +200,15 @@ static int wait_for_events(struct server *server, struct epoll_event events[EVEN
     return epoll_wait(server->epoll, events, EVENTS_MAX, (int)((wait_ns + 999999) / 1000000));
 }
 
+/* If the events have filled their array, that of the closes may be among those left out. */
+static bool may_have_closes(const struct epoll_event *events, int count)
+{
+    for (int i = 0; i < count; i++)
+        if ((events[i].data.u64 & 7) == SOURCE_CLOSES)
+            return true;
+    return count == EVENTS_MAX;
+}
+
 /* False, with errno: the server cannot go on. */
 static bool turn(struct server *server)
 {
@@ -214,6 +225,8 @@ static bool turn(struct server *server)
     }
     if (door->now_ns >= redis_audit_due_ns())
         redis_audit_flush();
+    if (may_have_closes(events, count))
+        peers_take_closes(&server->peers);
     for (int i = 0; i < count; i++)
         take_event(server, &events[i]);
     sandbox_step(door->settings->sandbox, door->now_ns);
@@ -257,10 +270,13 @@ bool server_run(const struct door_settings *settings, struct torc_client *client
     struct server server = {
         .listeners = listeners, .tls = tls, .stop = stop, .epoll = epoll_create1(EPOLL_CLOEXEC)};
     door_init(&server.door, settings, client);
-    peers_init(&server.peers, &server.door, server.epoll);
+    const int closes = epoll_create1(EPOLL_CLOEXEC);
+    peers_init(&server.peers, &server.door, server.epoll, closes);
     read_clocks(&server.door);
     server.door.begun_ms = server.door.now_ms;
-    bool is_good = server.epoll >= 0 && watch(&server, EPOLL_CTL_ADD, stop, EPOLLIN, SOURCE_STOP) &&
+    bool is_good = server.epoll >= 0 && closes >= 0 &&
+                   watch(&server, EPOLL_CTL_ADD, closes, EPOLLIN, SOURCE_CLOSES) &&
+                   watch(&server, EPOLL_CTL_ADD, stop, EPOLLIN, SOURCE_STOP) &&
                    watch_listeners(&server, EPOLL_CTL_ADD, EPOLLIN);
     if (is_good && server.door.liveness.count != 0)
         is_good = watch(&server, EPOLL_CTL_ADD, rounds_open(), EPOLLIN | EPOLLET, SOURCE_ROUND);
@@ -272,6 +288,8 @@ bool server_run(const struct door_settings *settings, struct torc_client *client
     listen_close(listeners);
     if (server.epoll >= 0)
         close(server.epoll);
+    if (closes >= 0)
+        close(closes);
     errno = cause;
     return is_good;
 }

@@ -15,6 +15,9 @@
 #include "tools/redis/executor/job.h"
 #include "tools/redis/executor/pipeline.h"
 #include "tools/redis/session/errors.h"
+#include "tools/redis/session/last_requests.h"
+
+#define FENCED_AT_ONCE_NS UINT64_C(10000000) /* as CONNECTION_AT_ONCE_NS, see raise_fence */
 
 static void advance(struct connection *connection);
 static void work(struct connection *connection);
@@ -56,6 +59,7 @@ void connection_close(struct connection *connection)
 {
     connection_leave_mode(connection);
     TORC_ASSERT(connection->first == NULL && !connection->is_touched);
+    fence_end(connection);
     if (connection->input != NULL)
         input_release(connection->input);
     transaction_free(connection->transaction);
@@ -123,13 +127,23 @@ static bool waits_for_client(const struct connection *connection)
            (is_backed_up(connection) || (connection->is_ending && connection->out.used != 0));
 }
 
+static bool takes_input(const struct connection *connection)
+{
+    return connection->backlog.bytes == 0 && wants_input(connection);
+}
+
+static bool needs_backlog(const struct connection *connection)
+{
+    return waits_for_client(connection) ||
+           (connection->is_draining && connection->login != NULL && !takes_input(connection));
+}
+
 bool connection_wants_bytes(const struct connection *connection)
 {
     if (connection->has_finished)
         return false;
-    if (waits_for_client(connection))
-        return backlog_may_grow(&connection->backlog);
-    return connection->backlog.bytes == 0 && wants_input(connection);
+    return needs_backlog(connection) ? backlog_may_grow(&connection->backlog)
+                                     : takes_input(connection);
 }
 
 /* Moves the request under way to an input that has `more` bytes more. False: no memory. */
@@ -182,7 +196,7 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
     *bytes = 0;
     if (!connection_wants_bytes(connection))
         return NULL;
-    connection->fills_backlog = waits_for_client(connection);
+    connection->fills_backlog = needs_backlog(connection);
     return connection->fills_backlog ? backlog_space(&connection->backlog, bytes)
                                      : input_space(connection, bytes);
 }
@@ -190,6 +204,7 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
 void connection_received(struct connection *connection, size_t bytes)
 {
     connection->door->counters.bytes_in += bytes;
+    fence_received(connection);
     if (connection->fills_backlog)
         backlog_added(&connection->backlog, bytes);
     else
@@ -221,12 +236,41 @@ void connection_finish(struct connection *connection)
     connection_touch(connection);
 }
 
+bool connection_has_waited(const struct connection *connection)
+{
+    const struct command *oldest = connection->first;
+    return oldest != NULL && connection->door->now_ns - oldest->arrived_ns >= CONNECTION_AT_ONCE_NS;
+}
+
+/*
+ * From now on, no write of the connection follows a later command on its keys (fence.h).
+ *
+ * A client with a very short timeout looks like one that has finished sending. If each of its
+ * retries waited for all earlier ones, none would be answered any more. So a client that is itself
+ * waiting behind a closed connection has much less time to close.
+ */
+static void raise_fence(struct connection *connection)
+{
+    const struct fence *fence = &connection->fence;
+    const bool has_requests = connection->first != NULL || connection->begin != connection->end ||
+                              connection->backlog.bytes != 0 || !connection->has_finished;
+    if (fence->close != 0 || !has_requests)
+        return;
+    const bool gives_up =
+        connection_has_waited(connection) ||
+        (fence->has_waited && connection->door->now_ns - fence->received_ns >= FENCED_AT_ONCE_NS);
+    fence_close(connection);
+    if (!gives_up && connection->login != NULL)
+        last_requests_claim(connection);
+}
+
 void connection_lose(struct connection *connection)
 {
     connection->is_lost = connection->has_finished = true;
     backlog_clear(&connection->backlog);
     buffer_free(&connection->out);
     connection->sent = 0;
+    raise_fence(connection);
     cancel_commands(connection);
     work(connection); /* answers that waited for memory go nowhere */
     connection_touch(connection);
@@ -235,8 +279,8 @@ void connection_lose(struct connection *connection)
 void connection_hang_up(struct connection *connection)
 {
     const struct command *oldest = connection->first;
-    const bool gives_up = connection->hang_up == HANG_UP_NONE && oldest != NULL &&
-                          connection->door->now_ns - oldest->arrived_ns >= CONNECTION_AT_ONCE_NS;
+    const bool gives_up = connection->hang_up == HANG_UP_NONE && connection_has_waited(connection);
+    raise_fence(connection);
     if (connection->hang_up == HANG_UP_NONE)
         connection->hang_up = gives_up ? HANG_UP_AFTER_WAITING : HANG_UP_AT_ONCE;
     if (gives_up)
@@ -520,17 +564,10 @@ void connection_answered(struct command *command)
 /* Moves the reply to what is sent. False: there is no memory until the client has taken more. */
 static bool send_reply(struct connection *connection, struct command *command)
 {
-    const struct command_kind *kind = command->kind;
     struct reply *reply = &command->reply;
     struct buffer *out = &connection->out;
-    if (reply->is_cut) {
-        reply_rewind(reply, 0);
-        if (kind != NULL && ((kind->flags & COMMAND_WRITE) != 0 || kind->run == run_exec))
-            reply_error(reply, "UNKNOWN it may have taken effect, but torc-redis has no memory "
-                               "left for the answer");
-        else
-            reply_error(reply, "OOM torc-redis has no memory left for this answer");
-    }
+    if (reply->is_cut)
+        reply_no_memory(reply, command->kind);
     if (connection->is_lost)
         return true;
     if (out->used != 0 || reply->buffer.used <= BUFFER_SMALL_BYTES)
@@ -580,6 +617,8 @@ static bool end_commands(struct connection *connection)
         if (!send_reply(connection, command))
             break;
         info_count_command(command, has_failed);
+        if (TORC_UNLIKELY(connection->fence.close != 0))
+            fence_answered(command);
         connection->first = command->next;
         if (connection->first == NULL)
             connection->last = &connection->first;

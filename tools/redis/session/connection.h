@@ -69,6 +69,8 @@ struct command {
     bool is_single;     /* it joins no list of a pipeline, and no series */
     uint8_t rounds;     /* of gets.h that it has been in */
     bool reads_locally; /* as task->is_local, for its tasks, which are divided */
+    bool is_queued;     /* by a MULTI, so it runs with the EXEC */
+    bool puts_back;     /* what it has popped for a client that has left; nothing may refuse that */
     uint32_t unsettled; /* of its writes */
     uint32_t takes_max; /* COMMAND_MAY_TAKE_LESS: entries that its plan may take; 0: any number */
     uint64_t arrived_ns, begun_ns, deadline_ns;
@@ -120,6 +122,7 @@ struct connection {
     struct blocked *blocked;            /* the blocking command that runs; or NULL */
     uint64_t sync;                      /* of the roster, for which `waiting` waits; or 0 */
     struct written written;
+    struct fence fence;
 
     struct buffer out; /* answers */
     size_t sent;       /* bytes of `out` that the client has taken */
@@ -132,6 +135,7 @@ struct connection {
     enum hang_up hang_up;
     int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
     bool fills_backlog; /* connection_space returned a place in it */
+    bool is_draining;   /* the client has closed, and server.c reads all that is left */
     bool is_resp3;
     bool sends_series;     /* its last script had a possible follower (series.h) */
     bool has_long_results; /* in the last batch of its pipeline */
@@ -174,6 +178,9 @@ void connection_finish(struct connection *connection);
 
 /* The client is gone. */
 void connection_lose(struct connection *connection);
+
+/* True if a client that closes now has given up, and not merely finished sending. */
+bool connection_has_waited(const struct connection *connection);
 
 /* Call from the event loop when the client has closed its socket, even if requests are still
  * unread. Call it again after the connection_finish or connection_lose that follows. */

@@ -25,6 +25,7 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
 void door_end(struct door *door)
 {
     queues_end(door);
+    fences_end(&door->fences);
     logins_free(door);
     table_handles_free(door->own.tables);
     slowlog_free(&door->slowlog);
@@ -77,8 +78,8 @@ static void resume_all(struct task **first, struct task ***last)
     }
 }
 
-/* Called when a write was settled, and else now and then. Unsettled writes have no deadline, so
- * they may keep a login's delayed calls waiting beyond theirs. */
+/* Called when a write has ended that others may wait for, and else now and then. Unsettled writes
+ * have no deadline, so they may keep a login's delayed calls waiting beyond theirs. */
 static void resume_held(struct door *door)
 {
     door->held_ns = door->now_ns + HELD_NS;
@@ -104,6 +105,8 @@ uint64_t door_wake_ns(const struct door *door)
 {
     const uint64_t blocking_ns = blocking_wake_ns(door), pubsub_ns = pubsub_wake_ns(door);
     const uint64_t first_ns = blocking_ns < pubsub_ns ? blocking_ns : pubsub_ns;
+    if (door->held != NULL && door->held_ns == 0)
+        return 0;
     return first_ns < contact_wake_ns(door) ? first_ns : contact_wake_ns(door);
 }
 

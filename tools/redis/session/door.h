@@ -16,6 +16,7 @@
 #include "tools/redis/commands/cluster.h"
 #include "tools/redis/commands/command.h"
 #include "tools/redis/commands/slowlog.h"
+#include "tools/redis/executor/fence.h"
 #include "tools/redis/executor/lanes.h"
 #include "tools/redis/failover/contact.h"
 #include "tools/redis/failover/events.h"
@@ -123,7 +124,8 @@ struct door {
     struct liveness liveness;
     struct failover_events failover;
     struct unsettled_table unsettled;
-    struct task *held, **held_last; /* whose calls wait for an unsettled write, oldest first */
+    struct fences fences;
+    struct task *held, **held_last; /* whose calls wait for an earlier write, oldest first */
     uint64_t held_ns;               /* when they are looked at again */
     struct login *logins;           /* all that have a client; `own` is the last */
     struct login own;               /* of the user "default" */
@@ -168,7 +170,7 @@ static inline uint64_t door_random(struct door *door)
     return door->random ^ door->random >> 32;
 }
 
-/* True if commands wait for unsettled writes or for their turn: door_step must then be called
+/* True if commands wait for earlier writes or for their turn: door_step must then be called
  * without an event, too. */
 bool door_has_held(const struct door *door);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "lib/client/client_reason.h"
+#include "tools/redis/commands/commands.h"
 
 /* Answers why the call was refused. `where` names the partition. */
 static void reply_refusal(
@@ -69,6 +70,16 @@ static void reply_refusal(
         reply_error(reply, "TRYAGAIN %s does not answer: %s", where, cause);
     else
         reply_error(reply, "TRYAGAIN %s: %s", where, text);
+}
+
+void reply_no_memory(struct reply *reply, const struct command_kind *kind)
+{
+    reply_rewind(reply, 0);
+    if (kind != NULL && ((kind->flags & COMMAND_WRITE) != 0 || kind->run == run_exec))
+        reply_error(reply,
+            "UNKNOWN it may have taken effect, but torc-redis has no memory left for the answer");
+    else
+        reply_error(reply, "OOM torc-redis has no memory left for this answer");
 }
 
 void reply_loading(struct reply *reply, const struct torc_client *client)

@@ -11,6 +11,10 @@
 #define ERROR_UNSETTLED                                                                            \
     "TRYAGAIN an earlier write that ended as UNKNOWN is not decided yet; see torc status if this " \
     "lasts"
+#define ERROR_FENCED                                                                               \
+    "TRYAGAIN an earlier write of a closed connection still uses a key of this command"
+#define ERROR_ABANDONED                                                                            \
+    "TRYAGAIN this connection closed before its write was sent, so the write was dropped"
 #define ERROR_TOO_LARGE                                                                            \
     "ERR too large for one transaction, which takes 1,024 keys and 4,096 operations, and in each " \
     "partition 1 MiB and 1,280 changed elements; nothing was changed"
@@ -26,6 +30,9 @@
  * now on. */
 void reply_failure(struct reply *reply, const struct command *command, const struct torc_call *call,
     const struct torc_result *result);
+
+/* Replaces a reply that is cut. `kind` is that of its command, or NULL. */
+void reply_no_memory(struct reply *reply, const struct command_kind *kind);
 
 /* The client has no ring yet. */
 void reply_loading(struct reply *reply, const struct torc_client *client);

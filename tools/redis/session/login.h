@@ -47,6 +47,7 @@ struct login {
     struct database_requests databases;
     struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
+    int taking; /* tasks under way that take data (task.h) */
     struct marks marks;
     struct sandbox_share scripts;
     struct census *census;       /* NULL: none of its connections has sent INFO */

@@ -121,13 +121,24 @@ static bool is_abandoned(const struct blocked *blocked)
                    connection->door->now_ns - blocked->begun_ns >= CONNECTION_AT_ONCE_NS));
 }
 
+/* False: not even the system has memory for that. */
+static bool prepare_to_put_back(struct blocked *blocked)
+{
+    struct command *command = blocked->command;
+    struct buffer_budget *budget = &door_of(blocked)->budget;
+    const bool before = budget_overdraw(budget, true);
+    command->puts_back = !command->reply.is_cut && blocked_words_to_undo(blocked);
+    budget_restore(budget, before);
+    return command->puts_back;
+}
+
 /* The reply has elements. */
 static void answer_popped(struct blocked *blocked)
 {
     struct command *command = blocked->command;
     if (!is_abandoned(blocked) || blocked->form.moves || blocked->form.type == TORC_TYPE_STREAM) {
         answer(blocked);
-    } else if (!command->reply.is_cut && blocked_words_to_undo(blocked)) {
+    } else if (prepare_to_put_back(blocked)) {
         run_plan(blocked, command_find(word_at(&command->words, 0))->plan, undone);
     } else {
         report_loss(blocked);

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a command removes reaches its client, whenever the proxy's memory runs out or the cluster
+ * falls silent (rules P13 and P14). The played cluster has no locking transactions, so a large pop
+ * runs in parts.
+ */
+#include "tests/redis/table.h"
+
+#define ELEMENTS_FEW  400u
+#define ELEMENTS_MANY 3000u /* more than two parts */
+#define TRIPS_MAX     8u
+
+/* Each element has one ~. */
+static const struct taking {
+    const char *fill, *each, *request, *count;
+    unsigned elements;
+} takings[] = {
+    {"RPUSH", "", "LPOP q 9999\n", "LLEN q\n", ELEMENTS_FEW},
+    {"RPUSH", "", "LPOP q 9999\n", "LLEN q\n", ELEMENTS_MANY},
+    {"RPUSH", "", "BLMPOP 0 1 q RIGHT COUNT 9999\n", "LLEN q\n", ELEMENTS_MANY},
+    {"SADD", "", "SPOP q 2900\n", "SCARD q\n", ELEMENTS_MANY},
+    {"ZADD", " 1", "ZPOPMIN q 9999\n", "ZCARD q\n", ELEMENTS_MANY},
+    {"RPUSH", "", "LLEN q\nLPOP q 200\nRPOP q 200\nLLEN q\n", "LLEN q\n", ELEMENTS_FEW},
+    {"RPUSH", "", "MULTI\nLPOP q 200\nAPPEND k x\nRPOP q 200\nEXEC\n", "LLEN q\n", ELEMENTS_FEW},
+    {"RPUSH", "", "MULTI\nINFO\nLPOP q 400\nINFO\nEXEC\n", "LLEN q\n", ELEMENTS_FEW},
+    {"RPUSH", "", "MULTI\nLRANGE q 0 -1\nDEL q\nEXEC\n", "LLEN q\n", ELEMENTS_FEW},
+    {"RPUSH", "", "EVAL \"return redis.call('lpop', KEYS[1], 400)\" 1 q\n", "LLEN q\n",
+        ELEMENTS_FEW},
+    {"RPUSH", "", "MULTI\nEVAL \"return redis.call('lpop', 'q', 200)\" 0\nLPOP q 200\nEXEC\n",
+        "LLEN q\n", ELEMENTS_FEW},
+    {"SETRANGE", " 2000", "GETDEL q\n", "EXISTS q\n", 1},
+    {"SETRANGE", " 2000", "MULTI\nGET q\nAPPEND q x\nDEL q\nEXEC\n", "EXISTS q\n", 1},
+    {"SETRANGE", " 2000", "EVAL \"return redis.call('getdel', KEYS[1])\" 1 q\n", "EXISTS q\n", 1},
+    {.fill = NULL},
+};
+
+static struct table *table;
+
+static int start(void **state)
+{
+    (void)state;
+    table = lay();
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    clear(table);
+    return 0;
+}
+
+/* Fills the key, sends the request, and lets so many round trips pass. */
+static void begin(const struct taking *taking, unsigned trips, size_t memory)
+{
+    static char text[REQUEST_LINE_BYTES_MAX];
+    char *at = text + sprintf(text, "DEL q\n%s q", taking->fill);
+    for (unsigned i = 0; i < taking->elements; i++)
+        at += sprintf(at, "%s ~%u", taking->each, i);
+    stpcpy(at, "\n");
+    check_start(table, text, ":");
+    table->bytes = 0;
+    table->door.budget.max = memory;
+    say(table, taking->request);
+    for (unsigned i = 0; i < trips; i++)
+        played_step(false);
+}
+
+/* Each element must be in the reply, or still in the key. Returns how many are in the reply. */
+static unsigned count_delivered(const struct taking *taking)
+{
+    unsigned delivered = 0;
+    settle(table);
+    for (size_t i = 0; i < table->bytes; i++)
+        delivered += table->said[i] == '~';
+    table->door.budget.max = table->settings.memory_max;
+    check_start(table, taking->count, ":");
+    if (delivered + strtoul(table->said + 1, NULL, 10) != taking->elements)
+        fail_msg("%sdelivers %u elements, and leaves %s", taking->request, delivered, table->said);
+    return delivered;
+}
+
+static void memory_may_run_out_at_any_moment(void **state)
+{
+    (void)state;
+    for (const struct taking *taking = takings; taking->fill != NULL; taking++) {
+        for (unsigned trips = 0; trips <= TRIPS_MAX; trips++) {
+            begin(taking, trips, table->settings.memory_max);
+            table->door.budget.max = 0;
+            assert_true(count_delivered(taking) != 0 || trips < TRIPS_MAX);
+        }
+    }
+}
+
+static void memory_may_end_at_any_size(void **state)
+{
+    (void)state;
+    for (const struct taking *taking = takings; taking->fill != NULL; taking++) {
+        for (size_t bytes = 16000; bytes < 200000; bytes += bytes / 8) {
+            begin(taking, 0, bytes);
+            count_delivered(taking);
+        }
+    }
+}
+
+/* Otherwise replies could exceed the limit without bound. */
+static void nothing_is_taken_while_memory_is_used_up(void **state)
+{
+    (void)state;
+    for (const struct taking *taking = takings; taking->fill != NULL; taking++) {
+        begin(taking, 0, 0);
+        assert_int_equal(count_delivered(taking), 0);
+    }
+    begin(&takings[1], 0, 80000);
+    assert_in_range(count_delivered(&takings[1]), 1, ELEMENTS_MANY - 1);
+}
+
+static void a_removal_in_doubt_waits_for_its_outcome(void **state)
+{
+    (void)state;
+    played_settling();
+    for (const struct taking *taking = takings; taking->fill != NULL; taking++) {
+        for (unsigned trips = 0; trips <= TRIPS_MAX; trips++) {
+            begin(taking, trips, table->settings.memory_max);
+            table->door.now_ns += 10 * (uint64_t)DOOR_ANSWER_NS;
+            played_trouble(TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, played_writes());
+            settle(table);
+            played_decide();
+            count_delivered(taking);
+        }
+    }
+}
+
+static void confirmed_parts_are_delivered_if_the_next_cannot_be_settled(void **state)
+{
+    (void)state;
+    begin(&takings[1], 3, table->settings.memory_max);
+    played_trouble(TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, 1);
+    assert_in_range(count_delivered(&takings[1]), 1, ELEMENTS_MANY - 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(memory_may_run_out_at_any_moment),
+        TEST(memory_may_end_at_any_size),
+        TEST(nothing_is_taken_while_memory_is_used_up),
+        TEST(a_removal_in_doubt_waits_for_its_outcome),
+        TEST(confirmed_parts_are_delivered_if_the_next_cannot_be_settled),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * No write of a closed connection follows a later command on its keys (rules P11 and P12). The
+ * played cluster runs the newest call first, so each command overtakes wherever it can.
+ */
+#include "tests/redis/table.h"
+#include "tools/redis/session/errors.h"
+
+#define DROPPED "-" ERROR_ABANDONED "\r\n"
+
+enum closing { AT_ONCE, AFTER_WAITING };
+
+static struct table *table;
+
+/* Each changes the value of k from 1 to 2. */
+static const char *const writes[] = {
+    "SET k 2\n",
+    "GET a\nINCR k\n",
+    "SET a 1\nSET b 1\nSET c 1\nSET k 2\n",
+    "MSET a 1 k 2\n",
+    "SETRANGE k 0 2\n",
+    "SET a 2\nRENAME a k\n",
+    "MULTI\nSETRANGE k 0 2\nEXEC\n",
+    "GET a\nMULTI\nSET a 1\nSET k 2\nEXEC\n",
+    "SELECT 1\nGET a\nSELECT 0\nSET k 2\n",
+    "EVAL \"redis.call('incr', KEYS[1])\" 1 k\n",
+    NULL,
+};
+
+static int start(void **state)
+{
+    (void)state;
+    table = lay();
+    table->settings.may_flush = table->is_reversed = true;
+    check(table, "SELECT 1\nSELECT 0\nSET k 1\n", "+OK\r\n+OK\r\n+OK\r\n");
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    settle(table);
+    untouch(table);
+    while (table->door.connections != table->connection)
+        connection_close(table->door.connections);
+    assert_int_equal(table->door.fences.closed, 0);
+    clear(table);
+    return 0;
+}
+
+/* A new client sends the requests, and closes its sending side after so many round trips. */
+static struct connection *send_and_close(const char *requests, unsigned trips, enum closing closing)
+{
+    struct connection *own = table->connection, *other = connection_open(&table->door, NULL);
+    table->connection = other;
+    other->is_draining = true;
+    say(table, requests);
+    other->is_draining = false;
+    table->connection = own;
+    for (unsigned i = 0; i < trips; i++)
+        played_step(false);
+    table->door.now_ns += closing == AFTER_WAITING ? CONNECTION_AT_ONCE_NS : 0;
+    connection_finish(other);
+    connection_hang_up(other);
+    return other;
+}
+
+static bool was_told(const struct connection *connection, const char *text)
+{
+    return connection->out.used != 0 &&
+           memmem(connection->out.bytes, connection->out.used, text, strlen(text)) != NULL;
+}
+
+/* Returns `count` times the request, and then `last`. */
+static const char *repeated(const char *request, unsigned count, const char *last)
+{
+    static char text[1 << 16];
+    char *at = text;
+    for (unsigned i = 0; i < count; i++)
+        at = stpcpy(at, request);
+    stpcpy(at, last);
+    return text;
+}
+
+static void a_later_write_stays(void **state)
+{
+    (void)state;
+    static const struct line later[] = {{"SET k 7\n", "$1\r\n7\r\n"},
+        {"MSET a 7 k 7\n", "$1\r\n7\r\n"},
+        {"EVAL \"return redis.call('set', 'k', 7)\" 0\n", "$1\r\n7\r\n"}, {"FLUSHDB\n", "$-1\r\n"}};
+    for (const char *const *write = writes; *write != NULL; write++) {
+        for (unsigned i = 0; i < 4 * 2 * 2; i++) {
+            check(table, "SET k 1\n", "+OK\r\n");
+            send_and_close(*write, i / 4 % 2, i / 8 ? AT_ONCE : AFTER_WAITING);
+            check(table, later[i % 4].request, "+OK\r\n");
+            check(table, "GET k\n", later[i % 4].reply);
+        }
+    }
+}
+
+static void a_later_read_is_final(void **state)
+{
+    (void)state;
+    for (const char *const *write = writes; *write != NULL; write++) {
+        check(table, "SET k 1\n", "+OK\r\n");
+        const struct connection *gone = send_and_close(*write, 0, AFTER_WAITING);
+        check_start(table, "GET k\n", "$1");
+        const char *value = was_told(gone, DROPPED) ? "$1\r\n1\r\n" : "$1\r\n2\r\n";
+        assert_string_equal(table->said, value);
+        check(table, "GET k\n", value);
+    }
+}
+
+static void a_client_that_has_only_finished_sending_is_waited_for(void **state)
+{
+    (void)state;
+    for (const char *const *write = writes; *write != NULL; write++) {
+        for (unsigned before = 0; before <= 3000; before += 3000) { /* more than one input holds */
+            check(table, "SET k 1\n", "+OK\r\n");
+            send_and_close(repeated("INCR \"n\"\n\n", before, *write), 0, AT_ONCE);
+            check(table, "GET k\n", "$1\r\n2\r\n");
+        }
+    }
+}
+
+static void other_keys_neither_wait_nor_overtake(void **state)
+{
+    (void)state;
+    const struct connection *loader = send_and_close(repeated("INCR n\n", 1000, ""), 0, AT_ONCE);
+    const struct connection *gone = send_and_close("GET a\nINCR k\n", 0, AFTER_WAITING);
+    say(table, "SELECT 1\nMGET k n\n");
+    played_step(false);
+    assert_true(table->connection->first == NULL && loader->first != NULL);
+    settle(table);
+    assert_true(was_told(gone, ":2\r\n") && was_told(loader, ":1000\r\n"));
+}
+
+static void the_writes_behind_a_dropped_one_are_dropped_too(void **state)
+{
+    (void)state;
+    const struct connection *gone =
+        send_and_close("GET a\nSET k 2\nSET flag 1\n", 0, AFTER_WAITING);
+    check(table, "GET k\n", "$1\r\n1\r\n");
+    assert_true(was_told(gone, DROPPED DROPPED));
+    check(table, "EXISTS flag\n", ":0\r\n");
+}
+
+static void a_write_does_not_see_a_later_value(void **state)
+{
+    (void)state;
+    send_and_close("GET a\nCOPY k copy\n", 0, AFTER_WAITING);
+    check(table, "SET k 7\n", "+OK\r\n");
+    check(table, "EXISTS copy\n", ":0\r\n");
+}
+
+static void an_undeclared_key_is_checked_at_the_commit(void **state)
+{
+    (void)state;
+    const struct connection *gone =
+        send_and_close("EVAL \"redis.call('incr', 'k')\" 0\n", 0, AT_ONCE);
+    check(table, "GET k\n", "$1\r\n1\r\n");
+    assert_true(was_told(gone, DROPPED));
+}
+
+static void a_stamp_still_counts_when_it_is_evicted(void **state)
+{
+    (void)state;
+    const struct connection *gone = send_and_close("GET a\nINCR k\n", 0, AFTER_WAITING);
+    const struct connection *loader = send_and_close("GET a\nINCR n\n", 0, AT_ONCE);
+    say(table, "GET k\n");
+    send_and_close("GET a\n", 0, AT_ONCE);
+    say(table, "PING\n");
+    for (uint32_t i = 0; i < 200000; i++) {
+        const struct torc_action get = {.verb = TORC_DO_GET, .key = {&i, sizeof i}};
+        assert_int_equal(fence_check(table->connection->first, &get, 1, false), FENCE_OPEN);
+    }
+    settle(table);
+    assert_true(was_told(gone, DROPPED) && was_told(loader, ":1\r\n"));
+}
+
+static void a_client_that_does_not_read_blocks_no_key_for_long(void **state)
+{
+    (void)state;
+    check(table, "SETRANGE long 99999 x\n", ":100000\r\n");
+    struct connection *deaf = send_and_close(repeated("GET long\n", 150, "SET k 2\n"), 0, AT_ONCE);
+    check(table, "SET k 7\n", "+OK\r\n");
+    while (!was_told(deaf, DROPPED)) {
+        assert_false(connection_is_over(deaf));
+        connection_taken(deaf, deaf->out.used);
+        settle(table);
+    }
+    check(table, "GET k\n", "$1\r\n7\r\n");
+}
+
+static void a_command_waits_only_until_its_timeout(void **state)
+{
+    (void)state;
+    static const char *const later[] = {"GET k\n", "APPEND k x\n", "FLUSHDB\n"};
+    for (unsigned i = 0; i < 3; i++) {
+        send_and_close("SET k 2\n", 0, AFTER_WAITING);
+        say(table, later[i]);
+        table->door.now_ns += DOOR_ANSWER_NS;
+        door_step(&table->door);
+        check(table, "", "-" ERROR_FENCED "\r\n");
+    }
+}
+
+static void a_flush_deletes_no_later_write(void **state)
+{
+    (void)state;
+    for (unsigned trips = 0; trips < 3; trips++) {
+        for (enum closing closing = AT_ONCE; closing <= AFTER_WAITING; closing++) {
+            const struct connection *gone = send_and_close("FLUSHALL\n", trips, closing);
+            check(table, "SET k 7\n", "+OK\r\n");
+            check(table, "GET k\n", "$1\r\n7\r\n");
+            assert_true(closing == AFTER_WAITING || was_told(gone, "+OK"));
+        }
+    }
+}
+
+static void a_later_write_of_a_table_stays(void **state)
+{
+    (void)state;
+    static const char old[] = "TABLE.UPSERT t '{\"_id\":\"a\"}' '{\"n\":2}'\n";
+    check(table, "TABLE.CREATE t SHARDS 1\n", "+OK\r\n");
+    for (unsigned i = 0; i < 4; i++) {
+        send_and_close(repeated("GET a\n", i % 2, old), 0, i / 2 ? AT_ONCE : AFTER_WAITING);
+        check_start(table, "TABLE.UPSERT t '{\"_id\":\"a\"}' '{\"n\":7}'\n", "$");
+        check(table, "TABLE.COUNT t '{\"n\":7}'\n", ":1\r\n");
+    }
+}
+
+static void an_account_overtakes_only_on_its_own_keys(void **state)
+{
+    (void)state;
+    played_secret("torc-1");
+    check(table, "AUTH shop torc-1\n", "+OK\r\n");
+    table->connection->login->account.prefixes = 1;
+    *table->connection->login->account.prefix =
+        (struct torc_account_prefix){.text = "s", .bytes = 1};
+    const struct connection *gone = send_and_close("GET a\nINCR k\n", 0, AFTER_WAITING);
+    check_start(table, "GET k\n", "");
+    assert_true(was_told(gone, ":2\r\n"));
+}
+
+static void nothing_is_popped_for_a_client_that_has_given_up(void **state)
+{
+    (void)state;
+    const struct connection *gone = send_and_close("RPUSH q x\nLPOP q\n", 0, AFTER_WAITING);
+    settle(table);
+    assert_true(was_told(gone, DROPPED));
+    check(table, "LLEN q\n", ":1\r\n");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_later_write_stays),
+        TEST(a_later_read_is_final),
+        TEST(a_client_that_has_only_finished_sending_is_waited_for),
+        TEST(other_keys_neither_wait_nor_overtake),
+        TEST(the_writes_behind_a_dropped_one_are_dropped_too),
+        TEST(a_write_does_not_see_a_later_value),
+        TEST(an_undeclared_key_is_checked_at_the_commit),
+        TEST(a_stamp_still_counts_when_it_is_evicted),
+        TEST(a_client_that_does_not_read_blocks_no_key_for_long),
+        TEST(a_command_waits_only_until_its_timeout),
+        TEST(a_flush_deletes_no_later_write),
+        TEST(a_later_write_of_a_table_stays),
+        TEST(an_account_overtakes_only_on_its_own_keys),
+        TEST(nothing_is_popped_for_a_client_that_has_given_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
