@@ -73,8 +73,9 @@ cluster:                      # Give all nodes the same settings here. Those tha
   voter_away: 1m              # Default. If a voter is down for this long, another member gets its vote.
   data_away: 3s               # Default. If data packets do not reach a member for this long, or its disk hangs, it is isolated:
                               # its partitions move to other nodes.
-  form: auto                  # Default. Nodes with an empty data_dir may form a new cluster. Set "never" once the cluster exists,
-                              # so that they cannot form a second one.
+  form: auto                  # Default. Nodes with an empty data_dir form a new cluster, unless they find theirs.
+                              # Set "never" once the cluster exists, so that they cannot form a second
+                              # one while they are cut off.
   form_wait: 5s               # Default. How long a new cluster waits for all its members before it starts with fewer.
                               # It always waits for the first entries of members, which become its voters.
   transaction_time: 5m        # Default. A locking transaction is aborted if it has not committed after this long.

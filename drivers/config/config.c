@@ -15,6 +15,12 @@
 
 #define FILE_BYTES_MAX (1u << 20) /* 1024 members take a tenth of it */
 
+/* An empty node listens for its cluster for a lease, which covers several heartbeats. Members that
+ * have lost their leader may need longer than a short lease to ask it, and all ask once a second.
+ */
+#define SEARCH_MIN_NS UINT64_C(200000000)
+#define SEARCH_MAX_NS UINT64_C(1200000000)
+
 int host_config_parse(
     const char *name, const char *text, size_t bytes, struct host_config *config, char *error)
 {
@@ -62,6 +68,13 @@ void host_config_free(struct host_config *config)
     free(config->host_name);
     free(config->rack_name);
     memset(config, 0, sizeof *config);
+}
+
+static uint64_t search_ns_of(uint64_t lease_ns)
+{
+    if (lease_ns < SEARCH_MIN_NS)
+        return SEARCH_MIN_NS;
+    return lease_ns < SEARCH_MAX_NS ? lease_ns : SEARCH_MAX_NS;
 }
 
 void host_config_node(const struct host_config *config, struct node_config *node)
@@ -114,6 +127,8 @@ void host_config_node(const struct host_config *config, struct node_config *node
     node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
     node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
         .rack_name = (const char(*)[RING_NAME_BYTES])config->rack_name,
+        .settings = config->settings,
+        .search_ns = search_ns_of(cluster->lease_ns),
         .roots_max = roots,
         .sessions = config->sessions,
         .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,

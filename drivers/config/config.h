@@ -145,7 +145,8 @@ struct host_config {
     uint32_t slots;       /* for vnodes, of each worker */
     uint16_t sessions;    /* that each vnode has memory for */
     bool has_auto_partitions, has_default_replicas; /* these follow from the members */
-    uint32_t advice; /* a bit for each row of config_advice that applies */
+    uint32_t advice;                          /* a bit for each row of config_advice that applies */
+    char settings[MEMBERSHIP_SETTINGS_BYTES]; /* "cluster.name=lab cluster.partitions=64 ..." */
 };
 
 static inline bool host_binds(const struct host_config *config)

@@ -313,6 +313,7 @@ int config_check(struct host_config *config, const struct config_report *report)
         result = check_pairs(config, report); /* again, with the addresses of names */
     if (result != 0)
         return result;
+    config_derive_settings(config);
     config->config_hash = hash_of(&config->cluster);
     config->fixed_hash = fixed_hash_of(config->cluster);
     config->cluster_id = XXH3_64bits(config->cluster.name, strlen(config->cluster.name));

@@ -69,6 +69,8 @@ int config_check_addresses(struct host_config *config, const struct config_repor
 /* Further parts of it: the first replaces `auto`, the second sets what follows from `memory`. */
 void config_derive_partitions(struct host_config *config);
 int config_derive_memory(struct host_config *config, const struct config_report *report);
+/* Writes config->settings. */
+void config_derive_settings(struct host_config *config);
 
 /* Returns how many of its node's vnodes one worker may hold: its share, and a few that are leaving.
  */

@@ -23,6 +23,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/prng.h"
 #include "engine/client/asks.h"
+#include "engine/client/ring/survey.h"
 #include "engine/client/tables.h"
 #include "engine/wire/fragments.h"
 
@@ -138,6 +139,7 @@ struct client_core {
     struct client_questions ring_questions;
     struct client_answers answers;
     struct client_history history;
+    struct client_survey survey;
     struct client_alias *alias; /* [CLIENT_ALIASES_MAX] */
     uint32_t aliases;           /* 0: numbers are ids */
     uint16_t bucket_highest;    /* number that the program may have seen */

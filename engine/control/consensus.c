@@ -76,7 +76,9 @@ void consensus_prove(struct membership *m)
 void consensus_begin(struct membership *m, bool initial)
 {
     struct raft_config config = m->consensus.config;
-    TORC_ASSERT(m->consensus.phase == PHASE_FORMING);
+    TORC_ASSERT(!m->consensus.has_state && !(initial && m->config.never_forms));
+    for (uint16_t i = 0; initial && i < m->peers.count; i++)
+        TORC_ASSERT(!m->peers.list[i].state); /* 15a */
     if (initial) { /* the configured voters, which have all answered that they hold no state */
         for (uint16_t i = 0; i < m->peers.voters; i++) {
             const uint32_t id = m->control->config.spec.member[i].id;

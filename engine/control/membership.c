@@ -83,6 +83,7 @@ static void take(struct membership *m, struct arena *arena)
     m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
     m->peers.found_raft = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
     m->status.capacity = STATUS_COMMON_BYTES + HEALTH_STATUS_BYTES + STATUS_MEMBER_BYTES * members;
+    m->status.capacity += MEMBERSHIP_SETTINGS_BYTES;
     m->status.text = arena_take(arena, m->status.capacity);
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     m->progress = progress_create(arena);
@@ -163,8 +164,8 @@ uint64_t membership_step(struct membership *m)
     if (m->consensus.phase == PHASE_PROVING) {
         wake_ns = earlier(wake_ns, membership_now(m) + m->config.heartbeat_ns / 2);
         consensus_prove(m);
-    } else if (m->consensus.phase == PHASE_FORMING) {
-        cluster_form(m);
+    } else if (!m->consensus.has_state) {
+        wake_ns = earlier(wake_ns, forming_step(m));
     }
     if (m->consensus.phase == PHASE_RUNNING) {
         consensus_poll(m);

@@ -42,6 +42,8 @@ struct membership_store {
 
 #define LEASE_NS_MAX 60000000000u
 
+#define MEMBERSHIP_SETTINGS_BYTES 1280u
+
 /* 0 means the default where one is named. */
 struct membership_config {
     uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
@@ -60,6 +62,8 @@ struct membership_config {
     uint64_t data_away_ns;  /* 0: 3 s; without an answer on the data path for so long, a member may
                                be isolated */
     uint64_t form_wait_ns;  /* 0: 5 s; then chains are claimed without those not heard yet */
+    uint64_t search_ns;     /* to listen for its cluster before it forms one; 0: no search */
+    const char *settings;   /* of its file, as one line for the status; may be NULL */
     uint64_t compare_ns;    /* between two comparisons of a chain's replicas; 0: only on request */
     const char (*rack_name)[RING_NAME_BYTES]; /* by configured member, for texts; may be NULL */
     uint32_t drift_ppm;                       /* 0: 500 */

@@ -309,6 +309,9 @@ enum torc_read_level client_bucket_level(const struct torc_client *client);
 /* The ring in use, or NULL; valid until the next poll. For programs linked with the internal
  * archive. */
 const struct ring *client_ring_table(const struct torc_client *client);
+/* Asks each seed for its ring, for so long. Returns the first that has that of another cluster;
+ * port 0: none has. The client must have a ring. */
+struct torc_addr client_foreign_seed(struct torc_client *client, uint64_t patience_ns);
 /* Pings the workers of a member that serves. Returns the port of a silent one, or 0. */
 uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns);
 

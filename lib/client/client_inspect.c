@@ -9,8 +9,11 @@
 #include <torc/transfers.h>
 
 #include "engine/base/address_book.h"
+#include "engine/client/asks.h"
 #include "engine/client/lists.h"
 #include "engine/client/ping.h"
+#include "engine/client/ring/survey.h"
+#include "engine/ring/image.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
 #include "lib/client/client_host.h"
@@ -432,13 +435,14 @@ int torc_client_limit_transfers(struct torc_client *client,
     return client_change_ask(client, &question, timeout_ns, result);
 }
 
-int client_recovery_report(struct torc_client *client, struct torc_addr node, uint64_t timeout_ns,
-    char *text, size_t bytes)
+/* As info_text, of the node at an address. */
+static int info_text_at(struct torc_client *client, enum wire_info_kind kind, struct torc_addr node,
+    uint64_t timeout_ns, char *text, size_t bytes)
 {
     struct stats_wait wait = {0};
     int status = client_may_wait(client) ? client_ready(client) : -TORC_EINVAL;
     if (status == 0)
-        status = client_core_info_at(client->core, node, WIRE_INFO_RECOVERY, (uint8_t *)text,
+        status = client_core_info_at(client->core, node, kind, (uint8_t *)text,
             (uint32_t)(bytes - 1), client_deadline(timeout_ns), stats_ended, &wait);
     if (status != 0)
         return status;
@@ -446,6 +450,31 @@ int client_recovery_report(struct torc_client *client, struct torc_addr node, ui
     const int length = stats_error(&wait);
     text[length > 0 ? length : 0] = 0;
     return length;
+}
+
+int client_recovery_report(struct torc_client *client, struct torc_addr node, uint64_t timeout_ns,
+    char *text, size_t bytes)
+{
+    return info_text_at(client, WIRE_INFO_RECOVERY, node, timeout_ns, text, bytes);
+}
+
+struct torc_addr client_foreign_seed(struct torc_client *client, uint64_t patience_ns)
+{
+    struct torc_addr foreign = {0};
+    char *image = malloc(CLIENT_INFO_BYTES_MAX);
+    const struct ring_image_head *head = (const struct ring_image_head *)image;
+    for (uint32_t i = 0; image != NULL && foreign.port == 0 && i < client->config.seeds; i++) {
+        const struct torc_addr seed = client->config.seed[i];
+        const int bytes =
+            info_text_at(client, WIRE_INFO_RING, seed, patience_ns, image, CLIENT_INFO_BYTES_MAX);
+        const struct ring *ring = client_ring_table(client);
+        if (bytes >= (int)sizeof *head &&
+            (head->cluster != ring->cluster ||
+                client_history_differs(ring, head->epoch, head->generation)))
+            foreign = seed;
+    }
+    free(image);
+    return foreign;
 }
 
 int client_recovery_accept(struct torc_client *client, struct torc_addr node, uint64_t incarnation,

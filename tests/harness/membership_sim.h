@@ -78,8 +78,9 @@ struct sim {
     uint64_t restart_wait_ns; /* 0: as in torcd, where it equals data_away */
     bool memory_only;
     bool never_forms;
-    uint32_t filled; /* blocks that each vnode holds */
-    uint32_t moved;  /* by so much all addresses are others than at first */
+    uint64_t search_ns; /* 0: first voters form a cluster as soon as they have met */
+    uint32_t filled;    /* blocks that each vnode holds */
+    uint32_t moved;     /* by so much all addresses are others than at first */
     bool cut[SIM_NODES][SIM_NODES];
     bool mute[SIM_NODES][SIM_NODES]; /* no data passes from one to the other, or back */
     struct sim_node node[SIM_NODES];

@@ -3,7 +3,8 @@
 """usage: grow.py TORCD TORC ROOT
 
 The configuration of the package torc-server: it serves its machine at once, keeps its data over a restart, and grows
-to three nodes as docs/operating/install.md says ("From one node to three"). Needs a network of its own.
+to three nodes as docs/operating/by-hand.md says. As in the manuals up to 0.5.0, the files lack
+`form: never`. The first node then loses its disk, and is finally replaced. Needs a network of its own.
 """
 import json
 import pathlib
@@ -89,12 +90,59 @@ def grow(cluster: Cluster, packaged: str) -> None:
     print("ok: the first node is lost, and the others go on")
 
 
+def conditions(status: dict) -> set[tuple[str, str, int | None]]:
+    return {(entry["name"], entry["severity"], entry["node"]) for entry in status["conditions"]}
+
+
+def is_whole(status: dict) -> bool:
+    return status["health"] == "ok" and len(status["members"]) == 3
+
+
+def lose_first_disk(cluster: Cluster) -> None:
+    """Its file lists only itself."""
+    first = (cluster.folder / "1.yaml").read_text()
+    shutil.rmtree(cluster.folder / "1")
+    cluster.start(1, first)
+    cluster.seed = ADDRESS.format(1)
+    cluster.wait("the first node rejoins with an empty disk", is_whole)
+    assert cluster.ask("get", "fruit") == "pear"
+    cluster.wait("its file gets a notice",  # condition: may_form_alone
+                 lambda status: ("may_form_alone", "notice", 1) in conditions(status))
+
+    cluster.stop(1)
+    shutil.rmtree(cluster.folder / "1")
+    for node in 2, 3:
+        cluster.running[node].send_signal(signal.SIGSTOP)
+    cluster.start(1, first)
+    cluster.wait("it forms a cluster while the others are silent", lambda status: len(status["members"]) == 1)
+    for node in 2, 3:
+        cluster.running[node].send_signal(signal.SIGCONT)
+    cluster.seed = ",".join(ADDRESS.format(node) for node in (1, 2, 3))
+    cluster.wait("the status shows the older cluster, and is critical",  # condition: two_clusters
+                 lambda status: len(status["members"]) == 3 and ("two_clusters", "critical", None) in conditions(status))
+    cluster.stop(1, signal.SIGKILL)
+
+
+def replace_first(cluster: Cluster, packaged: str) -> None:
+    cluster.seed = ADDRESS.format(2)
+    config = re.sub(r"    - \{id: 1.*\n", member(2) + member(3) + member(4) + "  form: never\n", packaged)
+    cluster.ask("member", "add", "4", "--address", ADDRESS.format(4))
+    cluster.start(4, config.replace("node: 1", "node: 4", 1))
+    cluster.wait("a new member has the data", lambda status: status["chains.full"] == status["cluster.partitions"])
+    cluster.ask("member", "remove", "1")
+    cluster.wait("it has replaced the first", is_whole)
+    assert cluster.ask("get", "fruit") == "pear"
+
+
 def main() -> None:
     torcd, torc, root = sys.argv[1:]
     folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-grow-"))
     cluster = Cluster(folder, torcd, torc)
     try:
-        grow(cluster, pathlib.Path(root, "debian/torc.yaml").read_text())
+        packaged = pathlib.Path(root, "debian/torc.yaml").read_text()
+        grow(cluster, packaged)
+        lose_first_disk(cluster)
+        replace_first(cluster, packaged)
     finally:
         for node in list(cluster.running):
             cluster.stop(node, signal.SIGKILL)

@@ -599,6 +599,8 @@ void client_chunk(
 {
     const uint64_t number = header->number;
     const bool is_hint = chunk->status == TORC_STATUS_DENIED;
+    if (client_survey_chunk(core, number, chunk))
+        return;
     if (is_hint && core->ring != NULL) {
         if (is_answer(&core->ring_fetch, WIRE_INFO_RING, number))
             client_denied(core, &core->ring_fetch, chunk);

@@ -65,15 +65,21 @@ bool client_history_replaced(const struct client_core *core)
     return answerer != 0 && answerer != known && known != 0;
 }
 
-/* True if the generations show that `ring` is of another cluster. A forced election changes the
- * generation too, but keeps its lineage. */
+/* A forced election changes the generation too, but keeps its lineage. */
+bool client_history_differs(const struct ring *own, uint64_t epoch, uint32_t generation)
+{
+    const bool was_forced = wire_epoch_recoveries(own->epoch | epoch) != 0;
+    if (own->generation == 0 || generation == 0)
+        return false;
+    return was_forced ? wire_lineage(own->generation) != wire_lineage(generation)
+                      : own->generation != generation;
+}
+
+/* True if the generations show that `ring` is of another cluster. */
 static bool is_other_generation(const struct ring *own, const struct ring *ring)
 {
-    const bool was_forced = wire_epoch_recoveries(own->epoch | ring->epoch) != 0;
-    if (own->generation == 0 || ring->generation == 0 || !client_rings_are_disjoint(own, ring))
-        return false;
-    return was_forced ? wire_lineage(own->generation) != wire_lineage(ring->generation)
-                      : own->generation != ring->generation;
+    return client_history_differs(own, ring->epoch, ring->generation) &&
+           client_rings_are_disjoint(own, ring);
 }
 
 /* Returns at how many of the own addresses the cluster of `ring` has answered. Its ring alone

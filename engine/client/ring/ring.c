@@ -311,6 +311,13 @@ void client_ring_adopt(struct client_core *core)
         return;
     const uint64_t followed = core->counters.clusters_followed;
     struct ring *ring = read_image(core);
+    if (ring != NULL && core->ring == NULL) {
+        const enum client_survey_result result = client_survey_step(core, ring);
+        core->ring_whole = result == CLIENT_SURVEY_WAITS;
+        if (core->ring_whole)
+            return;
+        ring = result == CLIENT_SURVEY_ACCEPTS ? ring : NULL;
+    }
     if (ring == NULL) { /* another node may have a better one */
         if (core->ring == NULL)
             core->seed_next++;

@@ -360,7 +360,7 @@ static bool lead_claim(struct membership *m)
         return false;
     const uint16_t up = state_members_up(&m->state), members = state_members(&m->state);
     bool all = up == members && members >= m->control->config.spec.members;
-    bool late = membership_now(m) - m->leader.since_ns > m->config.form_wait_ns;
+    bool late = forming_wait_is_over(m);
     uint16_t holders_up = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
         holders_up += m->state.member[i].state == STATE_UP && !m->state.member[i].is_witness;

@@ -108,6 +108,7 @@ static bool fenced(struct membership *m, const struct wire_packet *header, struc
 {
     if (peer == NULL) {
         m->counters.drop_stranger++;
+        m->peers.search.is_addressed = true;
         return true;
     }
     bool own = header->receiver_incarnation == m->control->config.incarnation;

@@ -9,6 +9,8 @@
 
 /* ---- presence.c ---- */
 
+#define PRESENT_LATER 50u /* intervals between questions to a member that is proven */
+
 /* The peer with that member id; NULL: none. */
 struct peer *peer_find(struct membership *m, uint32_t id);
 /* The member's peer if it runs as the incarnation that the cluster state has; else NULL. */
@@ -39,8 +41,15 @@ void presence_refuse(struct membership *m, const struct wire_view *view, struct 
 void presence_refused(struct membership *m, const struct wire_view *view, struct torc_addr from);
 /* Sends the requests that are due. Returns when the next one is. */
 uint64_t presence_step(struct membership *m);
-/* Begins Raft if this node may: it is a configured voter, and knows enough of the others. */
-void cluster_form(struct membership *m);
+
+/* ---- forming.c ---- */
+
+/* Begins Raft on a node without state, once it knows enough. Returns when to call it again. */
+uint64_t forming_step(struct membership *m);
+/* True if this node's configuration lets it form a cluster without an answer from any other. */
+bool forming_needs_no_other(const struct membership *m);
+/* On the leader of a new cluster: true if absent members have had their time (form_wait). */
+bool forming_wait_is_over(const struct membership *m);
 
 /* ---- reach.c ---- */
 

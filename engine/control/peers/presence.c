@@ -9,11 +9,6 @@
  *   PRESENT (request, nonce a) -------> does not know A: answers, and sends a request as well
  *     B is proven <-------------------- PRESENT (echo a, request, nonce b)
  *   PRESENT (echo b) -----------------> A is proven
- *
- * A cluster begins when each of the first voters has proof that all the others run and hold no
- * state. A voter that has begun reports state from then on. A voter that answers a later process
- * with another disk forgets the earlier one. So no two voters begin with different sets of voters,
- * and a voter whose disk was erased begins nothing while another one has state.
  */
 #include <string.h>
 
@@ -22,7 +17,6 @@
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
 
-#define PRESENT_LATER  50u /* intervals between questions to a member that is proven */
 #define PRESENT_OTHERS 16u /* non-voters that a node without a leader asks in each interval */
 
 struct peer *peer_find(struct membership *m, uint32_t id)
@@ -429,10 +423,18 @@ static void present_fine(
     }
 }
 
+/* True if the sender has the state of a cluster that this node might otherwise form again. */
+static bool shows_cluster(const struct membership *m, const struct wire_present *present)
+{
+    return m->consensus.phase == PHASE_FORMING && (present->flags & WIRE_PRESENT_STATE) != 0 &&
+           present->cluster == m->control->cluster && fixed_config_is_shared(m, present);
+}
+
 /*
  * Adds an unknown sender as a peer while this node has no leader or no lease. The sender may have
  * become a member, and the leader, while this node was away. The lease counts, too, since a learner
  * never forgets its last leader. peers_update drops the peer if it is no member.
+ * A node that has not begun Raft adds only senders with state, whose member it may be (rule 15a).
  */
 static struct peer *newcomer(
     struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -442,6 +444,7 @@ static struct peer *newcomer(
         m->consensus.raft != NULL && (raft_leader(m->consensus.raft) == 0 ||
                                          m->heartbeat.lease.until_ns <= m->heartbeat.lease.now_ns);
     away |= history_is_superseded(m, present); /* this node's side may have removed the sender */
+    away |= shows_cluster(m, present);
     if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
         view->header.sender == own_id(m) || !fixed_config_is_shared(m, present))
         return NULL;
@@ -498,6 +501,8 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         non_member_receive(m, view, from);
         return;
     }
+    if (peer->incarnation == 0 && shows_cluster(m, present))
+        peer->state = true; /* 15a: its answers may never arrive, so a request counts, too */
     if ((present->flags & WIRE_PRESENT_NAME_ADDRESS) != 0) { /* it proves nothing */
         peer->reads_address |= answers(m, peer, present);
         return;
@@ -552,23 +557,4 @@ void presence_refused(struct membership *m, const struct wire_view *view, struct
         peer->fault = (uint8_t)why;
         refusal_note(m, peer, why);
     }
-}
-
-/* ---- beginning ---- */
-
-void cluster_form(struct membership *m)
-{
-    const struct ring_spec *spec = &m->control->config.spec;
-    bool voter = false, all = true, known = false;
-    for (uint16_t i = 0; i < m->peers.voters; i++) {
-        const struct peer *peer = peer_find(m, spec->member[i].id);
-        voter |= spec->member[i].id == own_id(m);
-        all &= peer == NULL || peer->incarnation != 0;
-    }
-    for (uint16_t i = 0; i < m->peers.count; i++)
-        known |= m->peers.list[i].incarnation != 0 && m->peers.list[i].state;
-    if (!voter || known || m->config.never_forms)
-        consensus_begin(m, false); /* a leader will add this node */
-    else if (all)
-        consensus_begin(m, true);
 }

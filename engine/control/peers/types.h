@@ -153,6 +153,12 @@ struct reach {
     struct reach_row row[RAFT_VOTERS_MAX];
 };
 
+/* The search of a first voter without state for a cluster that exists (forming.c). */
+struct cluster_search {
+    uint64_t since_ns; /* when the first voters had all met; 0: they have not */
+    bool is_addressed; /* an unknown node has sent a packet that only members get */
+};
+
 #define PEER_INDEX 1024u
 
 struct peers {
@@ -164,6 +170,7 @@ struct peers {
     uint16_t voters; /* so many of the configured members form the cluster */
     bool asks_all;   /* for a forced election, even if a leader is known */
     struct reach reach;
+    struct cluster_search search;
 };
 
 /* A node that is no member, or has the id of another one. */

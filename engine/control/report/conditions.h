@@ -39,6 +39,8 @@ enum condition_source {
 #define CONDITIONS(X)                                                                              \
     X(no_answer, CRITICAL, OBSERVER, 0, 30, "no member answers",                                   \
         "start the nodes, or check the network")                                                   \
+    X(two_clusters, CRITICAL, OBSERVER, 0, NEVER, "the seeds belong to two clusters",              \
+        "correct the seeds, or see \"Two histories\" in troubleshooting.md")                       \
     X(no_leader, CRITICAL, CLUSTER, 0, 30, "no leader is known",                                   \
         "more than half of the voters must be up and reach each other")                            \
     X(partitions_not_served, CRITICAL, FIGURES, 0, 30, "partitions are not served",                \
@@ -138,6 +140,9 @@ enum condition_source {
     X(setting_unapplied, NOTICE, NODE, QUIET, NEVER,                                               \
         "a setting of the configuration is not in force",                                          \
         "run torc bucket change default, or edit the files")                                       \
+    X(may_form_alone, NOTICE, NODE, 0, NEVER,                                                      \
+        "with an empty data_dir, this node could form a second cluster by itself",                 \
+        "set cluster.form: never in its configuration, and restart it")                            \
     X(partition_large, NOTICE, FIGURES, 0, NEVER, "a partition of over 1 GiB takes long to copy",  \
         "unless programs use libtorc 0.1, run torc bucket change default --divide-above 512MiB")   \
     X(heads_uneven, NOTICE, FIGURES, 0, NEVER, "some members are the heads of too few partitions", \

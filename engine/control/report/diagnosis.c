@@ -195,9 +195,11 @@ static void add_peers(const struct membership *m, struct text *text, const char 
 
 static const char *leaderless_text(const struct membership *m)
 {
-    if (m->consensus.raft == NULL)
+    if (m->consensus.raft == NULL && m->peers.search.since_ns != 0)
+        return "this node has no state, and looks for its cluster before it forms a new one";
+    if (m->consensus.raft == NULL && !forming_needs_no_other(m))
         return "waiting for the first voters (the first nodes in cluster.members): start them";
-    if (raft_awaits_generation(m->consensus.raft))
+    if (m->consensus.raft != NULL && raft_awaits_generation(m->consensus.raft))
         return "no leader is known: this node has voted in a forced election. If that lasts, "
                "repeat "
                "torc cluster recover; if the cluster has a leader again, empty this data_dir";
@@ -227,7 +229,7 @@ static bool most_voters_answer(struct membership *m)
 }
 
 /* Reports that no leader is known, and returns true if it did. Before the first ring that is no
- * fault, unless it lasts, a node is silent, or Raft has not begun. */
+ * fault, unless it lasts, a node is silent, or a first voter is missing. */
 static bool report_leaderless(struct membership *m)
 {
     char buffer[HEALTH_FACT_BYTES];
@@ -243,7 +245,8 @@ static bool report_leaderless(struct membership *m)
     add_peers(m, &text, "; no answer from member ", is_silent);
     if (lasts)
         add_peers(m, &text, "; no Raft log, and so no vote, on member ", is_empty);
-    if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes && !lasts)
+    const bool is_under_way = m->consensus.raft != NULL || m->peers.search.since_ns != 0;
+    if (is_under_way && !m->state.claimed && text.bytes == bytes && !lasts)
         return false;
     health_report(&m->control->facts, CONDITION(no_leader), buffer);
     if (lasts && m->consensus.has_state && !most_voters_answer(m))
@@ -452,6 +455,8 @@ void diagnosis_update(struct membership *m)
         health_note(facts, CONDITION(data_given_up));
     if (m->state.eras.lowest >= WIRE_ERA_REPORTED_MAX / 8 * 7)
         health_report(facts, CONDITION(losses_near_limit), NULL);
+    if (m->config.store != NULL && forming_needs_no_other(m) && state_members(&m->state) > 1)
+        health_note(facts, CONDITION(may_form_alone));
     report_unsigned(m);
     if (m->control->now_ns < m->control->clients_refused_until_ns)
         health_report(facts, CONDITION(clients_refused), NULL);

@@ -4,9 +4,12 @@
 #include <string.h>
 
 #include "engine/base/text.h"
+#include "engine/client/ring/survey.h"
+#include "engine/raft/raft.h"
 #include "lib/client/client_host.h"
 
-#define TRIED_NAMED 8u /* addresses that a message lists */
+#define TRIED_NAMED      8u                  /* addresses that a message lists */
+#define SEED_PATIENCE_NS UINT64_C(100000000) /* for a seed that is probably down */
 
 const json_t *status_member(const struct status *status, uint32_t node)
 {
@@ -34,13 +37,29 @@ bool status_lists(const json_t *list, long long node)
 
 /* ---- asking ---- */
 
+/* True if another cluster of the same name serves at a member's address. */
+static bool is_of_second_cluster(const struct torc_client *client, const json_t *json)
+{
+    const uint32_t generation = (uint32_t)status_number(json, "cluster.generation");
+    /* The generation shows a forced election before the epoch does. */
+    const uint64_t epoch = (uint64_t)raft_recoveries_of(generation) << 32;
+    return status_number(json, "cluster.leader") != 0 &&
+           client_history_differs(client_ring_table(client), epoch, generation);
+}
+
 json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
 {
     char *text = cli_ask(torc_client_status, client, node, patience_ns, code);
     /* A node that this ring lacks may be in the next one. */
     if (*code == -TORC_ENOTFOUND && client_ring_look(client, client_now_ns() + patience_ns))
         text = cli_ask(torc_client_status, client, node, patience_ns, code);
-    return text != NULL ? status_json(text) : NULL;
+    json_t *json = text != NULL ? status_json(text) : NULL;
+    if (!is_of_second_cluster(client, json))
+        return json;
+    json_decref(json);
+    client_want_ring(client); /* that cluster may be the successor of this one */
+    *code = -TORC_EREFUSED;
+    return NULL;
 }
 
 /* False for the status of a non-member, and of a node that restarted without its state. */
@@ -219,6 +238,18 @@ static void ask_members(
     json_decref(sum);
 }
 
+static void ask_seeds(const struct status *status, struct torc_client *client)
+{
+    const struct condition *condition = CONDITION(two_clusters);
+    const struct torc_addr foreign = client_foreign_seed(client, SEED_PATIENCE_NS);
+    char text[STATUS_TEXT_BYTES];
+    if (foreign.port == 0)
+        return;
+    snprintf(text, sizeof text, "%s, and %s serves the other one: %s", condition->message,
+        address_text(foreign).text, condition->remedy);
+    verdict_add(status->json, condition, text);
+}
+
 enum severity status_judge(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns)
 {
@@ -227,6 +258,7 @@ enum severity status_judge(
         status_no_leader(status, why);
         verdict_add(status->json, CONDITION(no_leader), why);
     }
+    ask_seeds(status, client);
     ask_members(status, client, timeout_ns);
     return verdict_finish(status->json);
 }

@@ -362,6 +362,69 @@ static void one_stranger_that_lists_all_addresses_does_not_take_the_client(void 
     assert_true(client_core_counters(fake->core)->ring_old != 0);
 }
 
+/* ---- the first ring (rule 15b) ---- */
+
+/* The first node has formed a cluster alone. The context says which nodes the older one knows. */
+static bool answer_as_two_clusters(struct fake *fake, struct fake_packet *packet)
+{
+    const bool is_first = packet->address.port == fake->member[0].address.port;
+    if (((const struct wire_packet *)packet->data)->type != WIRE_INFO)
+        return false;
+    serve(fake, is_first ? 2 : OLD_EPOCH, is_first ? NEW : OLD,
+        is_first ? 1 : *(const uint32_t *)fake->context);
+    serve_generation(fake, is_first ? 6 : 5);
+    return false;
+}
+
+static void a_new_client_passes_over_a_second_cluster(void **unused)
+{
+    (void)unused;
+    uint32_t known = 6;
+    struct fake *fake = fake_new();
+    fake->harm = answer_as_two_clusters;
+    fake->context = &known;
+    fake_start(fake);
+    fake_run(fake, 1000 * MS, MS);
+    assert_null(client_core_ring(fake->core));
+    assert_non_null(strstr(client_core_trouble(fake->core), "belong to two clusters"));
+    known = 7;
+    fake_run(fake, 200 * MS, MS);
+    assert_int_equal(epoch_after(fake, 3000 * MS), OLD_EPOCH);
+    assert_string_equal(client_core_trouble(fake->core), "");
+    fake_free(fake);
+}
+
+/* Only the first seed answers. Returns after how many ms the client has its ring. */
+static uint32_t ms_until_ring(uint32_t known, uint32_t questions)
+{
+    struct fake *fake = fake_new();
+    uint32_t ms = 0;
+    serve(fake, OLD_EPOCH, OLD, known);
+    serve_generation(fake, 5);
+    fake->gone = 6;
+    fake_start(fake);
+    fake_step(fake);
+    const uint64_t from_ns = fake->now_ns;
+    for (fake_step(fake); client_core_ring(fake->core) == NULL && ms < 1000; fake_step(fake)) {
+        if (fake->in_count == 0)
+            fake->now_ns = fake->wake_ns;
+        ms = (uint32_t)((fake->now_ns - from_ns) / MS);
+    }
+    assert_in_range(fake->infos, 1, questions);
+    fake_run(fake, 100 * MS, MS);
+    assert_int_equal(client_core_counters(fake->core)->ring_fetches, 1);
+    fake_free(fake);
+    return ms;
+}
+
+static void dead_seeds_cost_a_new_client_little(void **unused)
+{
+    (void)unused;
+    assert_int_equal(ms_until_ring(7, 2), 0); /* the ring, and a probe of the MTU */
+    assert_int_equal(ms_until_ring(3, 4), 5);
+    assert_int_equal(ms_until_ring(1, 11), 100);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -378,6 +441,8 @@ TEST_GROUP(client_history)
         cmocka_unit_test_setup_teardown(
             a_pause_of_the_client_is_no_silence_of_the_cluster, setup, teardown),
         cmocka_unit_test(a_stray_seed_does_not_hide_the_members),
+        cmocka_unit_test(a_new_client_passes_over_a_second_cluster),
+        cmocka_unit_test(dead_seeds_cost_a_new_client_little),
         cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
         cmocka_unit_test_setup_teardown(
             no_list_has_the_bucket_ids_of_the_old_cluster, setup, teardown),
