@@ -1,5 +1,5 @@
-# One node for this machine: http://127.0.0.1:7400/ and "torc status" show how it is. To let other machines use it, or
-# to make it the first of three, see /usr/share/doc/torc-server/install.md.gz, "From one node to three".
+# The node of this machine: http://127.0.0.1:7400/ and "torc status" show how it is. To let other
+# machines use it, or to make it one of three, see "torc help server".
 # man torc.yaml describes every key.
 node: 1
 data_dir: /var/lib/torc

@@ -119,7 +119,8 @@ def lose_first_disk(cluster: Cluster) -> None:
         cluster.running[node].send_signal(signal.SIGCONT)
     cluster.seed = ",".join(ADDRESS.format(node) for node in (1, 2, 3))
     cluster.wait("the status shows the older cluster, and is critical",  # condition: two_clusters
-                 lambda status: len(status["members"]) == 3 and ("two_clusters", "critical", None) in conditions(status))
+                 lambda status: len(status["members"]) == 3 and
+                 ("two_clusters", "critical", None) in conditions(status))
     cluster.stop(1, signal.SIGKILL)
 
 

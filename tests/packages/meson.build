@@ -8,4 +8,8 @@ if lua.found() and is_variable('manual')
 endif
 test('packages-grow', own_net, args: [files('grow.py'), torcd.full_path(), torc.full_path(),
   meson.project_source_root()], depends: [torcd, torc], suite: ['cluster', 'lab'], timeout: 300)
+foreach name : ['guides', 'join']
+  test('packages-' + name, own_net, args: [files(name + '.py'), torcd.full_path(), torc.full_path()],
+    depends: [torcd, torc], suite: ['cluster', 'lab'], timeout: 600)
+endforeach
 test('kubernetes', own_net, args: files('kubernetes.py'), suite: ['long', 'plain'], timeout: 600)

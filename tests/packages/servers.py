@@ -135,16 +135,11 @@ def one_node(first: Server) -> None:
 
 
 def grow(first: Server, others: list[Server]) -> None:
-    first.shell(f"sed -i 's/address: 127.0.0.1/address: {first.address}/' /etc/torc/torc.yaml && "
-                "systemctl restart torcd torc-redis")
+    first.shell(f"torc server listen {first.address}")
     for server in others:
-        first.shell(f"torc member add {server.node} --address {server.address} --timeout 30")
-        server.shell("systemctl stop torcd && rm -r /var/lib/torc/*")
-        for name in ("keys", "torc.yaml"):
-            server.shell(f"cat >/etc/torc/{name}", first.shell(f"cat /etc/torc/{name}") + "\n")
-        line = f"    - {{id: {server.node}, name: n{server.node}, address: {server.address}}}"
-        server.shell(f"sed -i -e 's/^node: 1/node: {server.node}/' -e '/id: 1,/a\\{line}' /etc/torc/torc.yaml && "
-                     "systemctl restart torcd torc-redis")
+        server.shell("umask 077 && cat >/root/keys", first.shell("cat /etc/torc/keys") + "\n")
+        server.shell(f"torc server join {first.address} --keys /root/keys --timeout 30")
+        assert server.shell("stat -c '%U %G %a' /etc/torc/keys") == "root torc 640"
 
 
 def wait_whole(server: Server) -> None:

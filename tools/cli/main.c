@@ -40,6 +40,7 @@ static const struct {
     {"Security", cli_verbs_key},
     {NULL, cli_verbs_account},
     {"This host", cli_verbs_check},
+    {NULL, cli_verbs_server},
     {"Benchmarks", cli_verbs_load},
     {NULL, cli_verbs_bench},
 };

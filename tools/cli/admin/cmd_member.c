@@ -450,7 +450,8 @@ const struct cli_verb cli_verbs_member[] = {
         .what = "list, add, drain and remove members of the cluster",
         .more =
             "A member is a node that belongs to the cluster; N is the number in its configuration "
-            "(node: N). Each command can be repeated safely: it continues what is not finished.\n\n"
+            "(node: N). Each command can be repeated safely: it continues what is not finished. "
+            "To set up a new server in one step, run torc server join there.\n\n"
             "While a member is down or isolated, drain and remove are refused if they would leave "
             "partitions with one copy, and those that are under way wait. --force overrules that "
             "for all drains and removals that are under way, until the leader changes.",

@@ -1,0 +1,213 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""usage: join.py TORCD TORC
+
+torc server without systemd: files as people save them, mistakes, interruptions, and a witness.
+The cluster has other settings than the package. Needs a network of its own.
+"""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+TORCD, TORC = sys.argv[1:]
+PACKAGED = (Path(__file__).resolve().parents[2] / "debian/torc.yaml").read_text().replace("http:", "#http:")
+FIRST = PACKAGED.replace("name: torc", "name: '007'\n  lease: 1s\n  sessions: 32").replace(": auto\n", ": 8\n")
+SEED = "127.0.1.1"
+PATIENCE_S = 120
+
+BLOCKS = """--- # größe
+Node: &self 7
+data-dir: "/var/lib/torc"
+cluster:
+    members:
+    # the first
+    -   id: 9   # gone
+        # between
+        name: x
+        address: 127.0.9.9
+    -
+        name: 'mine' # é
+        address: 127.0.0.1:7500
+        id: *self
+    - {id: 8, name: y,  # also gone
+       address: 127.0.9.8}
+    # the rest
+    form:   # empty
+    name: >-
+        other
+    partitions: 4
+memory: {}
+...
+"""
+FLOW = """{data_dir: /var/lib/torc, node: 1, # ünï
+ cluster: {name: a, partitions: 64, voters: 3, members: [{id: 5, name: e, address: 127.0.9.5}, # five
+  {id: 1, name: a, address: 127.0.0.1, port: 7500}, {id: 6, name: f, address: 127.0.9.6}]}}"""
+JSON = json.dumps({"node": 1, "data_dir": "/var/lib/torc", "cluster": {
+    "name": "a", "partitions": 1, "members": [{"id": 1, "name": "a", "address": "127.0.0.1"}]}}, indent=2)
+
+
+def torc(*words: object, status: int | None = 0, keys: object = "") -> str:
+    done = subprocess.run([TORC, *map(str, words)], env=os.environ | {"TORC_KEYS": str(keys)}, encoding="utf-8",
+                          capture_output=True, timeout=PATIENCE_S, check=False)
+    assert status in (None, done.returncode), done
+    return done.stderr if status else done.stdout
+
+
+class Server:
+    def __init__(self, top: Path, number: int, text: str) -> None:
+        self.folder, self.address = top / str(number), f"127.0.1.{number}"
+        self.config, self.keys, self.data = (self.folder / name for name in ("torc.yaml", "keys", "data"))
+        self.process: subprocess.Popen[bytes] | None = None
+        self.folder.mkdir()
+        self.write(text)
+        torc("key", "new", "--protect", "sign", self.keys)
+
+    def write(self, text: str, encoding: str = "utf-8") -> None:
+        self.config.write_bytes(text.replace("/var/lib/torc", str(self.data)).encode(encoding))
+
+    def ask(self, *words: object, at: str = "") -> str:
+        return torc(*words, "--seed", at or self.address, "--timeout", 30, keys=self.keys)
+
+    def start(self, at: str = "") -> None:
+        self.process = subprocess.Popen([TORCD, self.config], env=os.environ | {"TORC_UNPOPULATED": "1"})
+        self.ask("count", at=at)
+
+    def stop(self) -> None:
+        if self.process:
+            self.process.terminate()
+            self.process.wait(PATIENCE_S)
+        self.process = None
+
+    def command(self, *words: object, status: int = 0) -> str:
+        return torc("server", "--config", self.config, "--timeout", 30, *words, status=status)
+
+    def join(self, *words: object, status: int = 0) -> str:
+        return self.command("join", SEED, "--keys", self.folder / "../1/keys", "--address", self.address, *words,
+                            status=status)
+
+    def files(self) -> dict[Path, int]:
+        paths = (self.config, self.keys, self.data / "identity") if self.process else self.folder.rglob("*")
+        return {path: path.stat().st_mtime_ns for path in paths}
+
+    def is_refused(self, why: str, *words: object, status: int = 1) -> None:
+        before = self.files()
+        said = self.join(*words, status=status)
+        assert why in said and self.files() == before, said
+
+
+def members(first: Server) -> list[dict]:
+    return json.loads(first.ask("status", "--json"))["members"]
+
+
+def listen_before_the_first_start(first: Server) -> None:
+    assert "not an address of this server" in first.command("listen", "192.0.2.1", status=1)
+    assert "now start the node" in first.command("listen", SEED)
+    assert "never" not in first.config.read_text()
+    first.start()
+    assert json.loads(first.command("listen", SEED, "--json"))["done"]
+    assert "form: never" in first.config.read_text()
+    first.ask("put", "fruit", "apple")
+
+
+def files_keep_their_comments(second: Server) -> None:
+    for text in PACKAGED, BLOCKS, FLOW, JSON:
+        for line_end, encoding in ("\n", "utf-8"), ("\r\n", "utf-8-sig"), ("\r\n", "utf-16"):
+            second.write(text.replace("\n", line_end), encoding)
+            before = second.files()
+            made = json.loads(second.join("--dry-run", "--json", "--node", 2, "--rack", "zone-a"))["config"]
+            assert second.files() == before
+            assert re.findall("#[^\r\n]*", made) == re.findall("#.*", text), made
+            assert set(re.findall("\r?\n", made)) == {line_end} and "127.0.9" not in made, made
+            assert made.startswith("\ufeff") == (encoding == "utf-8-sig") and ("7500" in made) == ("7500" in text)
+            for part in ": 007", "sessions: 32", "min_members: 2", "form: never", "zone-a", SEED, second.address:
+                assert part in made, made
+    second.write(PACKAGED)
+
+
+def mistakes_change_nothing(first: Server, second: Server) -> None:
+    first.ask("account", "add", "shop", "--read", "--file", first.folder / "shop")
+    second.is_refused("file of an account", "--keys", first.folder / "shop", status=2)
+    second.is_refused("key", "--keys", second.keys, "--timeout", 1, status=4)
+    second.is_refused("loopback", "--address", "192.0.2.1")
+    second.is_refused("in use", "--address", SEED)
+    second.is_refused("exists at another address", "--name", "n1")
+    second.is_refused("is not down", "--replace", 1)
+    second.is_refused("no member 9", "--replace", 9)
+    second.start("127.0.0.1")
+    second.is_refused("stop it")
+    second.ask("put", "mine", "1", at="127.0.0.1")
+    second.stop()
+    second.is_refused("has keys")
+    second.start("127.0.0.1")
+    second.ask("del", "mine", at="127.0.0.1")
+    second.stop()
+    (second.data / "notes").touch()
+    second.is_refused("unknown file notes")
+    (second.data / "notes").unlink()
+    assert len(members(first)) == 1
+
+
+def an_interrupted_join_goes_on(first: Server, second: Server) -> None:
+    """It had added the member, and begun to delete the package's cluster."""
+    first.ask("member", "add", 2, "--address", second.address)
+    (second.data / "identity").rename(second.data / "identity.discarded")
+    next(second.data.glob("*.seg")).unlink()
+    second.config.symlink_to(second.config.rename(second.folder / "linked.yaml"))
+    for _ in range(2):
+        assert "now start the node" in second.join()
+    second.start()
+    assert second.join() == "node 2 has joined, and holds 8 replicas\n"
+    assert second.config.is_symlink() and second.ask("get", "fruit").strip() == "apple"
+
+
+def a_witness_joins(first: Server, third: Server) -> None:
+    third.write(FLOW.replace(", port: 7500", ""))
+    third.join("--witness")
+    third.start()
+    assert "holds 0 replicas" in third.join("--witness")
+    row = members(first)[2]
+    assert row["witness"] and row["role"] != "learner", row
+
+
+def a_staged_member_gets_no_data(first: Server, fourth: Server) -> None:
+    first.ask("cluster", "replace", 2, 5, "--address", fourth.address, "--name", "e")
+    fourth.join()
+    fourth.start()
+    assert fourth.join() == "node 5 has joined, and holds 0 replicas\n"
+    assert members(first)[3]["state"] == "staged"
+
+
+def a_member_keeps_its_directory(second: Server) -> None:
+    second.stop()
+    second.is_refused("cluster with other members", "--address", "127.0.1.9")
+    assert "cluster with other members" in second.command("found", second.address, status=1)
+    shutil.rmtree(second.data)
+    end = time.monotonic() + PATIENCE_S
+    while torc("server", "found", second.address, "--config", second.config, "--dry-run", status=None):
+        assert time.monotonic() < end, "it would found a second cluster beside the first"
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory(prefix="torc-join-") as top:
+        first, second, third, fourth = (Server(Path(top), i, FIRST if i == 1 else PACKAGED) for i in (1, 2, 3, 4))
+        try:
+            listen_before_the_first_start(first)
+            files_keep_their_comments(second)
+            mistakes_change_nothing(first, second)
+            an_interrupted_join_goes_on(first, second)
+            a_witness_joins(first, third)
+            a_staged_member_gets_no_data(first, fourth)
+            a_member_keeps_its_directory(second)
+        finally:
+            for server in fourth, third, second, first:
+                server.stop()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * server: its options, its help, and what it prints.
+ */
+#include <netinet/in.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/ring/naming.h"
+#include "tools/cli/server/server.h"
+
+static struct server_options options = {.config = HOST_CONFIG_DEFAULT};
+
+void server_say(struct server *server, const char *format, ...)
+{
+    char line[2 * HOST_KEYS_PATH_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    json_array_append_new(server->steps, cli_json_text(line, strlen(line)));
+    if (!server->cli->json)
+        puts(line);
+    fflush(stdout);
+}
+
+bool server_does(struct server *server, const char *verb, const char *doing, const char *what)
+{
+    if (server->options.is_dry_run)
+        server_say(server, "would %s %s", verb, what);
+    else
+        server_say(server, "%s %s", doing, what);
+    return !server->options.is_dry_run;
+}
+
+static void print_result(const struct server *server)
+{
+    const struct ring_member *self = &server->self.member;
+    if (server->cli->json) {
+        cli_print_json(json_pack("{sI ss ss sb sO ss}", "node", (json_int_t)self->id, "name",
+            self->name, "address", address_text(self->address).text, "done", server->is_done,
+            "steps", server->steps, "config", server->file.text));
+    } else if (server->options.is_dry_run) {
+        printf("nothing was changed; %s would be:\n\n", server->options.config);
+        fputs(server->file.text, stdout);
+    }
+}
+
+enum { LISTEN, JOIN, FOUND };
+
+static int run(struct cli *cli)
+{
+    static bool (*const commands[])(struct server *) = {server_listen, server_join, server_found};
+    struct server server = {.cli = cli, .options = options, .steps = json_array()};
+    server.has_systemd = systemd_runs_node(options.config);
+    if (node_file_read(&server) && own_node_look(&server))
+        (void)commands[cli->variant](&server);
+    if (server.exit == CLI_DONE)
+        print_result(&server);
+    host_config_free(&server.before);
+    json_decref(server.steps);
+    free(server.file.text);
+    free(server.keys_text);
+    return server.exit;
+}
+
+CLI_TAKE(take_config, options.config = value)
+CLI_TAKE(take_keys, options.keys = value)
+CLI_TAKE(take_address, options.address = value)
+CLI_TAKE(take_witness, options.is_witness = true)
+CLI_TAKE(take_dry_run, options.is_dry_run = true)
+CLI_TAKE_NUMBER(take_node, options.node, 1, UINT32_MAX)
+CLI_TAKE_NUMBER(take_replace, options.replaces, 1, UINT32_MAX)
+CLI_TAKE_NUMBER(take_workers, options.workers, 1, TORC_WORKERS_MAX)
+
+static const char *take_name(struct cli *cli, const char *value)
+{
+    (void)cli;
+    options.name = value;
+    return ring_naming_fault(
+        value, (struct torc_addr){INADDR_LOOPBACK, TORC_PORT_DEFAULT}, &(struct ipv6){0}, 1);
+}
+
+static const char *take_rack(struct cli *cli, const char *value)
+{
+    uint16_t rack;
+    (void)cli;
+    options.rack = value;
+    return ring_rack_read(value, &rack) ? NULL : "must be a number up to 65535, or a name";
+}
+
+static const struct cli_row rows[] = {
+    {"--keys", "FILE", "a copy of the cluster's key file, to be installed (the node's own)", 0,
+        take_keys},
+    {"--address", "ADDRESS[:PORT]",
+        "where this node listens (the address from which this server reaches the cluster)", 0,
+        take_address},
+    {"--replace", "N", "remove the failed member N once this node has its data", 0, take_replace},
+    {"--witness", NULL, "the node only votes, and holds no data", 0, take_witness},
+    {"--node", "N", "the new member's number (one above the highest)", 0, take_node},
+    {"--name", "TEXT", "the new member's name (n and its number, such as n4)", 0, take_name},
+    {"--workers", "N", "number of its worker threads (as in its file, or as the replaced member)",
+        0, take_workers},
+    {"--rack", "RACK", "name or number of its rack (likewise)", 0, take_rack},
+    {"--config", "FILE", "the node's configuration (" HOST_CONFIG_DEFAULT ")", 0, take_config},
+    {"--dry-run", NULL, "check everything, and show the steps and the new file; change nothing", 0,
+        take_dry_run},
+    {0}};
+
+static const struct cli_subcommand subcommands[] = {
+    {"listen", "ADDRESS", "", run, LISTEN,
+        "lets other machines reach this cluster of one node at that address; it keeps its data"},
+    {"join", "SEED [--keys FILE] [--replace N] [--witness]",
+        "--keys --address --replace --witness --node --name --workers --rack", run, JOIN,
+        "makes this server a member of the cluster at SEED, and waits until it has its data; at "
+        "the address of a member that is down, it takes that member's place"},
+    {"found", "ADDRESS [--keys FILE]", "--keys", run, FOUND,
+        "begins a new, empty cluster at that address, with the configuration of one that is lost"},
+    {0}};
+
+const struct cli_verb cli_verbs_server[] = {
+    {.name = "server",
+        .what = "make this server reachable, or let it join a cluster",
+        .more =
+            "Run it as root on the server that it concerns. It edits the node's configuration, "
+            "keeps its comments, and restarts the services torcd and torc-redis. Without systemd, "
+            "or with another configuration than the default, it tells you when to stop or start "
+            "torcd.\n\n"
+            "join and found delete the cluster that the package has started on this server. They "
+            "refuse if it has keys, buckets, accounts or other members.\n\n"
+            "If a command is interrupted, repeat it. --timeout limits the wait for each answer, "
+            "and not the copy of the data.",
+        .subcommands = subcommands,
+        .fields = CLI_ITEMS({"node, name, address", "this server's member"},
+            {"done", "false after a dry run, or if you have to start torcd and repeat the command"},
+            {"steps", "what was done, or would be"}, {"config", "the text of the configuration"}),
+        .examples = CLI_ITEMS({"server listen 10.0.0.1", "on the first server"},
+            {"server join 10.0.0.1 --keys keys", "on each further one"},
+            {"server join 10.0.0.1 --keys keys --replace 3", "on the successor of member 3"}),
+        .also = "init bootstrap listen",
+        .options = CLI_JSON | CLI_TIMEOUT,
+        .own = rows},
+    {0}};

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Makes this machine the first server of a cluster. `listen` keeps the cluster that it has, and
+ * `found` begins a new one from the file of a cluster that was lost.
+ *
+ * Both end with `form: never` in the file, before any other server joins. A node that has no
+ * cluster yet needs `form: auto` for one start.
+ */
+#include <unistd.h>
+
+#include "drivers/config/config_seeds.h"
+#include "tools/cli/server/server.h"
+
+#define FORMER_PATIENCE_NS UINT64_C(1000000000) /* for members that are said to be lost */
+
+static bool moves(const struct server *server)
+{
+    return !address_equals(
+        server->self.member.address, server->before.member[server->before.self].address);
+}
+
+/* False if the command has to end here. That is no failure if the operator starts the node. */
+static bool restart_and_wait(struct server *server)
+{
+    if (!systemd_restart(server) || !server->has_systemd || server->options.is_dry_run)
+        return false;
+    const uint64_t until_ns = cli_now_ns() + SERVER_START_NS;
+    /* A node that replays Raft's log has rings with its former address at first. */
+    while (!own_node_ask(server, server->self.member.address, 5 * SERVER_POLL_NS)) {
+        if (cli_now_ns() >= until_ns)
+            return SERVER_FAIL(server, CLI_NO,
+                "the node does not serve yet: see journalctl -u torcd, and repeat this command");
+        cli_sleep_ns(SERVER_POLL_NS);
+    }
+    return true;
+}
+
+static bool forbid_forming(struct server *server)
+{
+    if (server->own.has_cluster)
+        yaml_text_set(&server->file, "cluster.form", "never");
+    return node_file_check(server);
+}
+
+/* Writes the edited file, and lets the node run with it. */
+static bool serve(struct server *server)
+{
+    const bool serves = server->own.is_running && !server->own.is_silent && !moves(server);
+    if (!serves && !(forbid_forming(server) && node_file_write(server) && restart_and_wait(server)))
+        return false;
+    if (!forbid_forming(server))
+        return false;
+    /* The file counts from the next start on. Until then the node would report may_form_alone. */
+    const bool restarts = server->file.is_changed && server->has_systemd &&
+                          server->own.members == 1 && !server->own.is_in_memory;
+    if (!node_file_write(server) || (restarts && !restart_and_wait(server)))
+        return false;
+    server->is_done = !server->options.is_dry_run;
+    server_say(server, "node %u serves at %s, and other servers can join it",
+        server->self.member.id, address_text(server->self.member.address).text);
+    return true;
+}
+
+static bool take_address(struct server *server)
+{
+    if (!own_address_take(server, server->cli->argument[0]) || !own_address_check(server))
+        return false;
+    node_file_set_self(server);
+    if (server->keys_text == NULL && access(server->keys_path, F_OK) != 0)
+        cli_say(server->cli,
+            "warning: there is no %s, so whoever reaches the node can read and change all data: "
+            "see torc help key",
+            server->keys_path);
+    return true;
+}
+
+bool server_listen(struct server *server)
+{
+    const struct own_node *own = &server->own;
+    const struct host_config *file = &server->before;
+    if (!take_address(server))
+        return false;
+    if (own->members > 1 || file->members > 1) {
+        if (moves(server) || !own->has_cluster)
+            return SERVER_FAIL(server, CLI_NO,
+                "this node has other members: see \"Members that move\" in addresses.md");
+    } else if (!own->is_running && !own->has_cluster && file->cluster.never_forms != 0) {
+        return SERVER_FAIL(server, CLI_NO,
+            "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
+            file->data_dir);
+    }
+    const bool is_in_memory =
+        own->has_cluster ? own->is_in_memory : file->cluster.durability != RING_DURABILITY_DISK;
+    if (own->is_running && is_in_memory && (moves(server) || own->is_silent))
+        return SERVER_FAIL(server, CLI_NO,
+            "the node has to restart, and its data is only in memory: first run torc bucket change "
+            "default --durability disk");
+    return serve(server);
+}
+
+/* Asks the members of the saved file, since a second cluster beside them would split the data. */
+static bool former_members_are_gone(struct server *server)
+{
+    const struct host_config *file = &server->before;
+    char seeds[HOST_SEEDS_BYTES] = "";
+    if (server->own.is_running && file->members == 1)
+        return true;
+    host_config_member_seeds(file, seeds);
+    struct torc_client *client = own_node_connect(seeds, server->options.keys, FORMER_PATIENCE_NS);
+    const bool is_gone = client == NULL;
+    torc_client_close(client);
+    return is_gone || SERVER_FAIL(server, CLI_NO,
+                          "a cluster still answers at the members of %s: use torc server join",
+                          server->options.config);
+}
+
+/* Lets the node begin alone. Settings that followed from the list of members keep their values. */
+static void edit_to_begin_alone(struct server *server)
+{
+    const struct host_cluster *cluster = &server->before.cluster;
+    node_file_set_members(server, NULL, 0);
+    yaml_text_set(&server->file, "cluster.form", "auto");
+    node_file_set_number(server, "cluster.replicas", cluster->replicas);
+    if (server->before.members > 1)
+        node_file_set_number(server, "cluster.partitions", cluster->partitions);
+    if (cluster->min_members > 1)
+        yaml_text_set(&server->file, "cluster.start_alone", "true");
+    if (cluster->voters > 1) {
+        yaml_text_set(&server->file, "cluster.voters", "~");
+        cli_say(server->cli,
+            "warning: one node cannot have cluster.voters: %u; set it again once all have joined",
+            (unsigned)cluster->voters);
+    }
+}
+
+bool server_found(struct server *server)
+{
+    const struct own_node *own = &server->own;
+    if (!node_file_check_keys(server) || !take_address(server))
+        return false;
+    const bool is_repeated = own->is_running && own->members == 1 && server->before.members == 1 &&
+                             !moves(server) && server->keys_text == NULL;
+    if (is_repeated)
+        return serve(server);
+    edit_to_begin_alone(server);
+    return node_file_check(server) && own_node_check_unused(server) &&
+           former_members_are_gone(server) && own_node_discard(server) &&
+           node_file_write_keys(server) && serve(server);
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc server: sets up the node on this machine.
+ *
+ *   cmd_server.c  the verb             node_file.c    edits torc.yaml, and installs the key file
+ *   first.c       listen and found     own_node.c     what the node here holds; its data_dir
+ *   join.c        join                 own_address.c  chooses and checks the node's address
+ *   follow.c      waits for the copy   systemd.c      stops and starts torcd
+ *
+ * Each command first checks all that it can, and makes the new file in memory. Only then does it
+ * change anything. It keeps no record of its steps: a repeated command finds out what is left to do
+ * from the file, the data directory and the cluster.
+ *
+ * A function that returns false has printed why, and has set server->exit.
+ */
+#ifndef CLI_SERVER_SERVER_H
+#define CLI_SERVER_SERVER_H
+
+#include "drivers/config/config.h"
+#include "drivers/keys/keys.h"
+#include "tools/cli/admin/status.h"
+#include "tools/cli/server/yaml_text.h"
+
+/* 0 or NULL: the option was not given. */
+struct server_options {
+    const char *config, *keys, *address, *name, *rack;
+    uint32_t node, replaces;
+    uint16_t workers;
+    bool is_witness, is_dry_run;
+};
+
+/* An entry of cluster.members. */
+struct server_entry {
+    struct ring_member member;
+    char host[ENDPOINT_NAME_BYTES]; /* its name or address, without the port */
+    char rack[RING_NAME_BYTES];     /* "": it has only a number */
+};
+
+/* The node on this machine, as the command has found it. */
+struct own_node {
+    bool is_running;
+    bool is_silent;   /* it runs, but has no ring at the address in its file */
+    bool has_cluster; /* if so, the other fields describe that cluster */
+    bool is_in_memory;
+    bool shows_data; /* false says nothing of a stopped node's keys */
+    uint64_t cluster;
+    uint32_t id, generation, members;
+};
+
+struct server {
+    const struct cli *cli;
+    struct server_options options;
+    char keys_path[HOST_KEYS_PATH_BYTES]; /* of the node's own key file */
+    char *keys_text;                      /* that it is to have; NULL: it stays */
+    struct host_config before;            /* the file as it was found */
+    struct yaml_text file;                /* as it is to be */
+    struct server_entry self;             /* likewise */
+    struct own_node own;
+    bool has_systemd; /* the service torcd runs the node of this file */
+    bool is_done;     /* nothing is left to do */
+    json_t *steps;
+    int exit;
+};
+
+/* ---- cmd_server.c ---- */
+
+__attribute__((format(printf, 2, 3))) void server_say(
+    struct server *server, const char *format, ...);
+/* Announces a change as "stopping torcd", or as "would stop torcd". True unless it is a dry run. */
+bool server_does(struct server *server, const char *verb, const char *doing, const char *what);
+
+static inline bool server_ends(struct server *server, int exit)
+{
+    server->exit = exit;
+    return false;
+}
+#define SERVER_FAIL(server, status, ...)                                                           \
+    server_ends(server, CLI_FAIL((server)->cli, status, __VA_ARGS__))
+
+/* ---- first.c, join.c, follow.c ---- */
+
+bool server_listen(struct server *server);
+bool server_found(struct server *server);
+bool server_join(struct server *server);
+/* Waits until this node has its data, and then removes the member that it replaces. */
+bool server_follow(struct server *server, struct torc_client *client);
+
+#define SERVER_POLL_NS  UINT64_C(200000000)
+#define SERVER_START_NS UINT64_C(60000000000) /* for a node that was started to be up */
+
+/* ---- node_file.c ---- */
+
+/* Sets `before`, `file`, `self` and `keys_path`. */
+bool node_file_read(struct server *server);
+void node_file_set_number(struct server *server, const char *path, uint64_t number);
+/* Writes `self` into the file. Call it before node_file_set_members. */
+void node_file_set_self(struct server *server);
+/* Lists this node and those members, except a replaced one. */
+void node_file_set_members(
+    struct server *server, const struct ring_member *member, uint32_t members);
+/* Takes over the cluster's settings from its leader's status. */
+bool node_file_set_settings(struct server *server, const json_t *status);
+/* Checks that the edited file is valid, and can be written. */
+bool node_file_check(struct server *server);
+bool node_file_write(struct server *server);
+/* Checks the key file of the options, and copies it beside the configuration. */
+bool node_file_check_keys(struct server *server);
+bool node_file_write_keys(struct server *server);
+
+/* ---- own_address.c ---- */
+
+/* Sets an entry's address, and its host to the text of that address. */
+void own_address_set(struct server_entry *entry, struct torc_addr address);
+/* Sets the address of `self` from what the operator has typed. */
+bool own_address_take(struct server *server, const char *text);
+/* Keeps the file's address if it suits, or else takes the one from which `peer` is reached. */
+bool own_address_choose(struct server *server, struct torc_addr peer);
+/* Checks that a node can listen at the address of `self`. */
+bool own_address_check(struct server *server);
+
+/* ---- own_node.c ---- */
+
+/* Sets server->own. */
+bool own_node_look(struct server *server);
+/* Returns a client that has a ring from those seeds, or NULL. It prints nothing. */
+struct torc_client *own_node_connect(const char *seeds, const char *keys, uint64_t timeout_ns);
+/* Asks the node at an address with the node's own key file. False, silently: it has no ring. */
+bool own_node_ask(struct server *server, struct torc_addr address, uint64_t timeout_ns);
+/* Checks that the node has no users' data and no other members, and that it can be stopped. */
+bool own_node_check_unused(struct server *server);
+/* Stops the node, checks that again, and empties its data directory. */
+bool own_node_discard(struct server *server);
+
+/* ---- systemd.c ---- */
+
+bool systemd_runs_node(const char *config);
+bool systemd_stop(struct server *server);
+/* Starts or restarts the node. Without systemd, it tells the operator to do that. */
+bool systemd_restart(struct server *server);
+
+#endif
