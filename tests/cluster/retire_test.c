@@ -197,10 +197,10 @@ static void a_removed_bucket_leaves_nothing_behind(void **unused)
 
 static void a_class_that_an_earlier_release_left_is_retired(void **unused)
 {
-    for (uint16_t level = LEVEL_0_4; level <= LEVEL_0_5; level++) {
+    for (unsigned level = LEVEL_0_4; level <= LEVEL_0_5; level++) {
         config.protect = 0; /* upgrade_finish does not sign */
         config.older = 7;
-        config.older_level = level;
+        config.older_level = (uint16_t)level;
         begin();
         create(pages);
         change(TORC_BUCKET_REMOVE, pages, 0);
