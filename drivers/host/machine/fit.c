@@ -37,8 +37,8 @@ uint64_t host_add_driver(const struct host_config *config, struct node_memory_te
  * beyond release 0.3.0, the first with memory.total, must not come out of the store. The spare
  * parts of the allowances pay for this growth, and the backlogs pay for the rest.
  *
- * Returns the growth, rounded up a little. More would enlarge the store, and a node that fills it
- * could not go back. If a structure grows, host_fit_test fails until its bytes are added here.
+ * Returns the growth up to release 0.5.0, rounded up a little. More would enlarge the store, and a
+ * node that fills it could not go back.
  */
 static uint64_t growth(const struct host_config *config, const struct node_config *engine,
     const struct host_shape *shape)
@@ -59,6 +59,16 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
         engine->store_blocks / 55; /* the bitmap kv_store.with_doubts */
     const uint64_t bytes = control + shape->workers * worker;
     return bytes + bytes / PAGE_TABLE_SHARE;
+}
+
+/*
+ * Some nodes of release 0.5.0 have used up both the spare parts and their backlogs. So later growth
+ * comes out of the rest of PROGRAM_BYTES, which it lowers by about 1 MiB at most. If a structure
+ * grows, host_fit_test fails until its bytes are added here.
+ */
+static uint64_t growth_since_0_5(const struct node_config *engine)
+{
+    return (24u << 10) + UINT64_C(1018) * engine->members_max;
 }
 
 static uint64_t growth_in_allowances(const struct host_config *config,
@@ -96,7 +106,7 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
     estimate->reserve_bytes = shape->workers * host_reserve_of(engine).bytes;
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
                             shape->workers * (THREADS_BYTES + reading) -
-                            growth_in_allowances(config, engine, shape);
+                            growth_in_allowances(config, engine, shape) - growth_since_0_5(engine);
     estimate->store_bytes =
         (uint64_t)shape->workers * engine->membership.kv_blocks * QUOTA_BLOCK_BYTES;
     return estimate->total_bytes;

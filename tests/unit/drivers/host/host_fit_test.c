@@ -109,6 +109,27 @@ static const struct {
     {70, 1, "16384", "disk", 1024, {4038866, 224110718, 1422328856}},
 };
 
+/* The same of release 0.5.0, row by row. */
+static const uint64_t store_blocks_0_5[sizeof release_0_3 / sizeof *release_0_3][3] = {
+    {340404, 227151408, 1422693276},
+    {637336, 228148008, 1429972692},
+    {2946672, 227079204, 1422621720},
+    {3311852, 228115272, 1429939728},
+    {1486260, 226529216, 1422071112},
+    {2106486, 227596272, 1429421488},
+    {2514276, 221942460, 1420160820},
+    {3190320, 223064136, 1427564388},
+    {192992, 217775488, 1416892800},
+    {2309984, 220196768, 1424697728},
+    {3519312, 221788480, 1418227200},
+    {5700720, 224184640, 1426008896},
+    {11000610, 194135130, 1398732300},
+    {19483740, 203420160, 1408017330},
+    {22113280, 164654080, 1369840640},
+    {39723520, 184107520, 1389166080},
+    {4040478, 224111524, 1422330468},
+};
+
 /* A full node needs the store that it filled. To go back, it may have at most as much more as each
  * worker keeps free, which is the share of one partition. */
 static void an_upgrade_leaves_the_store_its_size(void **state)
@@ -121,6 +142,7 @@ static void an_upgrade_leaves_the_store_its_size(void **state)
             estimate_with(release_0_3[i].members, release_0_3[i].workers, release_0_3[i].partitions,
                 release_0_3[i].durability, total_mib[k]);
             assert_in_range(estimate.store_bytes, former, former + former / engine.vnodes_max);
+            assert_true(estimate.store_bytes >= store_blocks_0_5[i][k] * QUOTA_BLOCK_BYTES);
         }
     }
 }
