@@ -1,8 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/keys/seal.h"
 
+#include <unistd.h>
+
 #include "drivers/crypt/crypt.h"
 #include "drivers/os.h"
+
+/* A few senders touch a few scattered records. With transparent huge pages, each client and worker
+ * would take the whole table for them. */
+static void keep_records_sparse(const struct host_seal *made)
+{
+    uint8_t *records = (uint8_t *)made->seal->record;
+    const size_t bytes = 2 * sizeof(struct seal_record) * HOST_SEAL_SENDERS;
+    const size_t before = (uintptr_t)records % (size_t)sysconf(_SC_PAGESIZE);
+    (void)madvise(records - before, before + bytes, MADV_NOHUGEPAGE);
+}
 
 bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t life, uint16_t core)
 {
@@ -27,6 +39,7 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
     config.prefetch_key = crypt_prefetch_of(&made->crypt);
     arena_init(&arena, made->memory, made->bytes);
     made->seal = seal_create(&arena, &config);
+    keep_records_sparse(made);
     return true;
 }
 

@@ -3,6 +3,9 @@
  * Whom a seal knows: places of senders, the forms of packets that addresses take, and how old an
  * operator's command may be.
  */
+#include <stdio.h>
+#include <unistd.h>
+
 #include "drivers/keys/seal.h"
 #include "engine/base/prng.h"
 #include "engine/seal/inside.h"
@@ -41,6 +44,35 @@ static void an_account_may_have_5000_new_clients_per_second(void **state)
     assert_in_range(seal->account_floor, 10, seal_time(seal) - SEAL_SILENT);
     host_seal_free(&made);
     free(keys);
+}
+
+static bool refuses_huge_pages(const void *address)
+{
+    FILE *maps = fopen("/proc/self/smaps", "r");
+    bool is_inside = false, refuses = false;
+    assert_non_null(maps);
+    for (char line[1024], *end; fgets(line, sizeof line, maps) != NULL;) {
+        const uintptr_t from = strtoul(line, &end, 16), at = (uintptr_t)address;
+        if (*end == '-')
+            is_inside = from <= at && at < strtoul(end + 1, NULL, 16);
+        else if (is_inside && strstr(line, "VmFlags:") == line)
+            refuses = strstr(line, " nh") != NULL;
+    }
+    (void)fclose(maps);
+    return refuses;
+}
+
+static void records_take_no_huge_pages(void **state)
+{
+    static struct seal_keys keys;
+    struct host_seal made;
+    (void)state;
+    if (access("/sys/kernel/mm/transparent_hugepage", F_OK) != 0)
+        skip();
+    assert_true(host_seal_make(&made, &keys, 1001, 0));
+    assert_true(refuses_huge_pages(&made.seal->record[0]));
+    assert_true(refuses_huge_pages(&made.seal->record[2 * HOST_SEAL_SENDERS - 1]));
+    host_seal_free(&made);
 }
 
 /* Senders keep losing their places and their records. Their packets arrive late, and repeatedly. */
@@ -244,6 +276,7 @@ TEST_GROUP(seal_senders)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_account_may_have_5000_new_clients_per_second),
+        cmocka_unit_test(records_take_no_huge_pages),
         cmocka_unit_test(no_packet_counts_twice_while_senders_come_and_go),
         cmocka_unit_test(only_bad_packets_use_up_the_trials_of_a_step),
         cmocka_unit_test(a_sender_with_the_id_0_gets_no_free_place),
