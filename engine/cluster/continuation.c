@@ -123,7 +123,7 @@ struct continuation continuation_decide(
      * wait. */
     if ((logs.tally.whole > 0 || has_all_reports) && log_tally_suffices(&logs.tally, state, place))
         return take(next, COMMAND_RESUME, logs.best);
-    if (!has_all_reports || state_may_restart(state, place))
+    if (!has_all_reports)
         return next;
     if (is_accepted && !seeks)
         return logs.best != NULL ? take(next, COMMAND_RESUME, logs.best) : next;

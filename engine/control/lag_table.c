@@ -212,7 +212,7 @@ static void follow_max_lag(struct membership *m)
 {
     struct lag_noise *noise = &m->lag.noise;
     const unsigned before = m->lag.max_lag.doublings, now = m->state.max_lag.doublings;
-    const bool had_fallen = before == 0 || noise->rises.ended_ns == noise->changed_ns;
+    const bool had_fallen = noise->rises.ended_ns == noise->changed_ns;
     m->lag.max_lag = m->state.max_lag;
     if (now == before)
         return;

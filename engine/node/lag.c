@@ -200,7 +200,7 @@ static void accuse_all_if_none_answers(struct worker *worker)
             return;
     for (uint32_t i = 0; i < chains->links; i++) {
         struct worker_peer *peer = &worker->lag.peer[i];
-        if (!chains->link[i].dead && peer->waited_ns > worker->ring->max_lag_ns / 4) {
+        if (peer->waited_ns > worker->ring->max_lag_ns / 4) {
             peer->is_late = true;
             peer->verdict = LAG_LINK;
         }
