@@ -18,6 +18,7 @@ cmocka = declare_dependency(dependencies: cmocka_as_is, compile_args: '-O1')
 subdir('harness')
 subdir('checks')
 subdir('unit')
+subdir('decisions')
 # Here, and not in its folder, so that it is build/tests/torc-check-history.
 torc_check_history = executable('torc-check-history', 'sim/history/check_history.c', 'sim/history/checker.c',
   'sim/history/history.c', 'sim/history/serial.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])

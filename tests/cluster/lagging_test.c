@@ -7,12 +7,14 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/raft/internal.h"
+#include "engine/ring/image.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/sick.h"
@@ -112,6 +114,27 @@ static void larger_clusters_do_the_same(void **unused)
         assert_pause(&sick, 35 * MS);
         sick_end(&sick);
     }
+}
+
+static void so_do_buckets_with_partitions_of_their_own(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.partitions = config.spare = 4;
+    config.places = 8;
+    config.protect = SEAL_NONE; /* for operator_ask */
+    struct sick sick = sick_begin(config, 1000);
+    struct wire_admin create = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_image_class class = {
+        .replicas = 3, .partitions = 4, .hash = TORC_HASH_SHA1, .durability = RING_DURABILITY_DISK};
+    memcpy(create.bucket, &(struct ring_bucket){.name = "own"}, sizeof(struct ring_bucket));
+    memcpy(create.class, &class, sizeof class);
+    assert_int_equal(operator_ask(sick.world, &create).status, TORC_STATUS_OK);
+    sick_run(&sick, LEASE_NS);
+    sick_strike(&sick, sick_follower(&sick, 1), SICK_CRASH, 35 * MS);
+    for (uint32_t place = 0; place < config.places; place++)
+        assert_int_equal(state_chain_lag(world_newest(sick.world), place), RING_LAG_BEHIND);
+    sick_end(&sick);
 }
 
 /* More members fail than one report can name. */
@@ -642,6 +665,7 @@ TEST_GROUP(lagging)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writes_go_on_without_a_sick_node),
         cmocka_unit_test(larger_clusters_do_the_same),
+        cmocka_unit_test(so_do_buckets_with_partitions_of_their_own),
         cmocka_unit_test(members_that_lag_hide_no_further_one),
         cmocka_unit_test(a_deaf_accuser_is_not_believed),
         cmocka_unit_test(a_node_that_gets_no_data_is_the_one_that_lags),

@@ -102,6 +102,8 @@ test_backup_counts = executable('test-backup-counts', files('tools/backup_counts
 test('unit-backup-counts', test_backup_counts, args: 'backup_counts', suite: 'unit')
 test('unit-merge', executable('test-merge', files('lib/backup/merge_test.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [backup_dep, group_dep]), args: 'merge', suite: 'unit')
+test('unit-backup-members', executable('test-backup-members', files('lib/backup/backup_members_test.c'),
+  c_args: '-D_GNU_SOURCE', dependencies: [backup_dep, group_dep]), args: 'backup_members', suite: 'unit')
 # The raft behind the storage is played: its own code is left out.
 test_raft_store = executable('test-raft-store', files('engine/raft/raft_store_test.c', '../../engine/raft/store.c',
   '../../engine/raft/store_recover.c', '../../drivers/host/storage/stream.c'),

@@ -197,11 +197,141 @@ static void malformed_lists_are_refused(void **state)
     assert_false(is_sound(BACKUP_SURVIVORS, "\x03"));             /* an unknown tag */
 }
 
+/* ---- chunks that are written by hand ---- */
+
+#define ONE_SLICE   (UINT64_C(1) << 30) /* bytes of memory */
+#define MANY_SLICES 256u
+#define FAILED      SIZE_MAX
+
+static struct merge by_hand;
+static unsigned reads;
+static bool reads_fail;
+
+static bool count_read(void *context, const struct merge_chunk *chunk, struct torc_bytes *records)
+{
+    reads++;
+    return read_chunk(context, chunk, records) && !reads_fail;
+}
+
+static void begin_by_hand(void)
+{
+    static struct merge_chunk chunks[KEYS];
+    by_hand = (struct merge){.read = count_read, .chunk = chunks};
+    stored = 0;
+    reads_fail = false;
+}
+
+static void begin_chunk(uint16_t age)
+{
+    by_hand.chunk[by_hand.chunks++] = (struct merge_chunk){.at = stored, .age = age};
+}
+
+/* All bytes behind its head are `fill`. */
+static void add_record(struct kv_record head, uint8_t fill)
+{
+    const uint32_t bytes = (uint32_t)sizeof head + head.key_bytes + head.bytes;
+    memset(mempcpy(store + stored, &head, sizeof head), fill, bytes - sizeof head);
+    stored += bytes;
+    by_hand.chunk[by_hand.chunks - 1].bytes += bytes;
+}
+
+static void add_item(uint8_t key)
+{
+    add_record((struct kv_record){.version = 1, .value_bytes = 1, .key_bytes = 1, .bytes = 1}, key);
+}
+
+/* Lists the first `count` home buckets, without survivors. */
+static void add_homes(uint32_t homes, uint16_t count)
+{
+    add_record(
+        (struct kv_record){.version = 2, .value_bytes = homes, .bytes = (uint16_t)(count - 1)},
+        0x04);
+}
+
+/* Returns the bytes of the resulting records, or FAILED. The chunks stay. */
+static size_t merge_by_hand(uint64_t memory_bytes)
+{
+    struct backup_job job = {.memory_bytes = memory_bytes};
+    struct backup_writer *writer = backup_create_scratch(&job, -1, "none");
+    struct merge merge = {.writer = writer, .read = by_hand.read, .is_wanted = by_hand.is_wanted};
+    writer->summary.head.flags = BACKUP_INCREMENT;
+    writer->summary.index[0] = 1;
+    for (uint32_t i = 0; i < by_hand.chunks; i++)
+        assert_true(merge_add(&merge, by_hand.chunk[i]));
+    reads = 0;
+    const bool is_done = merge_write(&merge, (struct backup_partition){0}, MERGE_CHANGES);
+    const size_t bytes =
+        writer->buffered != 0 ? writer->buffered - sizeof(struct backup_partition) : 0;
+    free(merge.chunk);
+    backup_destroy(writer);
+    return is_done ? bytes : FAILED;
+}
+
+static bool is_key_7(void *context, const struct item_record *record)
+{
+    (void)context;
+    return *(const uint8_t *)record->key.data == 7;
+}
+
+static void slices_read_only_their_chunks_and_stop_at_an_error(void **unused)
+{
+    (void)unused;
+    begin_by_hand();
+    assert_int_equal(merge_by_hand(ONE_SLICE), 0);
+    for (uint8_t key = 0; key < 40; key++) {
+        begin_chunk(key / 20);
+        add_item(key);
+        if (key == 10)
+            add_homes(1u << 24, 1);
+    }
+    assert_int_equal(merge_by_hand(MANY_SLICES), 40 * RECORD_BYTES + sizeof(struct kv_record));
+    assert_in_range(reads, 41, 80);
+    by_hand.is_wanted = is_key_7;
+    assert_int_equal(merge_by_hand(ONE_SLICE), RECORD_BYTES + sizeof(struct kv_record));
+    reads_fail = true;
+    assert_int_equal(merge_by_hand(MANY_SLICES), FAILED);
+    assert_int_equal(reads, 1);
+}
+
+static void a_list_that_is_too_long_is_divided(void **unused)
+{
+    (void)unused;
+    begin_by_hand();
+    begin_chunk(0);
+    add_homes(1u << 24, HOME_LIST_BYTES_MAX);
+    assert_int_equal(
+        merge_by_hand(ONE_SLICE), HOME_LIST_BYTES_MAX - 2 + 2 * sizeof(struct kv_record));
+}
+
+static void forged_chunks_fail_a_merge(void **unused)
+{
+    (void)unused;
+    begin_by_hand();
+    begin_chunk(0);
+    add_item(0);
+    by_hand.chunk[0].bytes--;
+    assert_int_equal(merge_by_hand(ONE_SLICE), FAILED);
+
+    begin_by_hand();
+    begin_chunk(0);
+    add_homes(4, 5);
+    assert_int_equal(merge_by_hand(ONE_SLICE), FAILED);
+
+    begin_by_hand();
+    begin_chunk(0);
+    for (uint32_t homes = 1; homes <= 257; homes++)
+        add_homes(homes, 1);
+    assert_int_equal(merge_by_hand(ONE_SLICE), FAILED);
+}
+
 TEST_GROUP(merge)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_merge_has_the_items_of_the_last_moment),
         cmocka_unit_test(malformed_lists_are_refused),
+        cmocka_unit_test(slices_read_only_their_chunks_and_stop_at_an_error),
+        cmocka_unit_test(a_list_that_is_too_long_is_divided),
+        cmocka_unit_test(forged_chunks_fail_a_merge),
     };
     return GROUP_RUN(tests);
 }

@@ -308,6 +308,50 @@ static void changes_lead_from_one_moment_to_the_next(void **state)
     fixture_kv_free(&store);
 }
 
+static uint64_t since_of(uint8_t wanted, uint64_t since, uint64_t version)
+{
+    struct torc_scan_frozen question = {.wanted = wanted};
+    kv_since_write(&question, since);
+    return kv_since_read((const uint8_t *)&question, version);
+}
+
+static void only_a_past_version_asks_for_changes(void **unused)
+{
+    (void)unused;
+    const uint64_t late = UINT64_C(1) << 60;
+    assert_int_equal(since_of(KV_SCAN_CHANGES, late + 5, late + 9), late + 5);
+    assert_int_equal(since_of(KV_SCAN_CHANGES, 0, late + 9), 0);
+    assert_int_equal(since_of(KV_SCAN_CHANGES, 10, 9), 0);
+    assert_int_equal(since_of(KV_SCAN_ITEMS, 5, 9), 0);
+}
+
+/* All keys are in the first home bucket, which takes several pieces. */
+static void changes_have_their_moment_once_and_removals_only_since_a_version(void **unused)
+{
+    (void)unused;
+    const size_t head = sizeof(struct torc_scan_frozen_head);
+    for (uint64_t since = 0; since <= 1; since++) {
+        struct kv_fixture store = fixture_kv_frozen(1, 100, 0);
+        struct torc_scan_frozen question = {.wanted = KV_SCAN_CHANGES};
+        struct kv_record moment, record;
+        uint8_t out[CAPACITY];
+        uint32_t bytes;
+        fixture_write(&store, 0, KV_PUT, "a", 1, 0, 1, 0);
+        fixture_write(&store, 0, KV_DELETE, "a", 1, 0, 0, 0);
+        fixture_write(&store, 0, KV_PUT, "b", 1, 0, CAPACITY, 0);
+        assert_int_equal(fixture_freeze(&store, 0), 0);
+        kv_since_write(&question, since);
+        ask(&store, &question, 0, 0, out, &bytes);
+        memcpy(&moment, out + head, sizeof moment);
+        memcpy(&record, out + head + sizeof moment + moment.bytes, sizeof record);
+        assert_int_equal(record.version, since != 0 ? 2 : 3); /* the removal, or "b" */
+        ask(&store, &question, 0, 0, out, &bytes);
+        memcpy(&record, out + head, sizeof record);
+        assert_int_not_equal(record.key_bytes, moment.key_bytes);
+        fixture_kv_free(&store);
+    }
+}
+
 TEST_GROUP(kv_frozen_scan)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +360,8 @@ TEST_GROUP(kv_frozen_scan)
         cmocka_unit_test(changes_lead_from_one_moment_to_the_next),
         cmocka_unit_test(other_questions_are_refused),
         cmocka_unit_test(a_scan_gives_its_memory_to_a_joiner),
+        cmocka_unit_test(only_a_past_version_asks_for_changes),
+        cmocka_unit_test(changes_have_their_moment_once_and_removals_only_since_a_version),
     };
     return GROUP_RUN(tests);
 }

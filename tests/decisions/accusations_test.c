@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Whom the leader leaves behind, and when it lets that member return (rules F4, F6 and F8).
+ */
+#include "tests/decisions/control.h"
+
+static void begin(void)
+{
+    begin_as(A);
+}
+
+static unsigned left_behind(void)
+{
+    return lagging_propose(m) ? around.proposed.lag.id - 1 : NOBODY;
+}
+
+static void make_late(uint16_t slot)
+{
+    row[slot].prompt_ns -= 100 * MS;
+}
+
+static void take_out_of_chains(uint16_t slot)
+{
+    m->isolation.life[slot].serves = false;
+}
+
+static void only_a_healthy_accuser_is_believed(void **unused)
+{
+    (void)unused;
+    CASE(left_behind() == NOBODY);
+    CASE(accuse(D, C), left_behind() == C);
+    CASE(accuse(D, C), make_late(D), left_behind() == NOBODY);
+    CASE(accuse(D, C), mark_down(D), left_behind() == NOBODY);
+    CASE(accuse(D, C), mark_lagging(D), left_behind() == NOBODY);
+    CASE(accuse(D, C), isolate(D), left_behind() == NOBODY);
+    CASE(accuse(D, C), take_out_of_chains(D), left_behind() == NOBODY);
+    CASE(state->slots = 3, accuse(A, C), left_behind() == C);
+    THEN(make_late(B), left_behind() == NOBODY);
+}
+
+static void the_accused_must_be_up_and_know_its_chains(void **unused)
+{
+    (void)unused;
+    CASE(accuse(D, C), row[C].adopted--, left_behind() == NOBODY);
+    CASE(accuse(D, C), mark_down(C), left_behind() == NOBODY && row[C].accused_ns == 0);
+    CASE(state->max_lag.base_us = 0, !lagging_leave_behind(m, C, WIRE_LAG_LINK));
+    THEN(accuse(D, C), left_behind() == NOBODY && m->lag.noise.unheard_ns == 0);
+}
+
+static void one_that_accuses_several_needs_a_second_accuser(void **unused)
+{
+    (void)unused;
+    CASE(accuse(D, C), accuse(D, F), left_behind() == NOBODY);
+    THEN(accuse(B, C), make_late(B), left_behind() == NOBODY);
+    THEN(accuse(E, C), accuse(E, F), left_behind() == C);
+    CASE(accuse(D, C), accuse(D, F), mark_lagging(F), left_behind() == C);
+    CASE(accuse(D, C), accuse(D, F), take_out_of_chains(F), left_behind() == C);
+    CASE(accuse(D, C), accuse_of(D, D, WIRE_LAG_FULL), left_behind() == C);
+    CASE(accuse(D, C), accuse(D, STRANGER), accuse(D, STRANGER + 1), left_behind() == C);
+    THEN(accuse(D, STRANGER + 2), row[D].findings.doubted = ID(A), left_behind() == C);
+}
+
+static void the_gravest_credible_reason_counts(void **unused)
+{
+    (void)unused;
+    CASE(accuse_of(D, C, WIRE_LAG_DISK), accuse(E, C), left_behind() == C);
+    THEN(around.proposed.lag.why == WIRE_LAG_DISK);
+    THEN(make_late(D), left_behind() == C && around.proposed.lag.why == WIRE_LAG_LINK);
+}
+
+static void a_member_stays_if_it_accuses_one_with_more_accusers(void **unused)
+{
+    (void)unused;
+    CASE(accuse(A, B), accuse(B, A), left_behind() == B);
+    CASE(accuse_of(A, A, WIRE_LAG_FULL), left_behind() == A);
+    CASE(accuse(C, B), accuse(D, F), accuse(E, F), left_behind() == B);
+    THEN(accuse(B, F), left_behind() == NOBODY);
+    THEN(mark_lagging(F), left_behind() == B);
+    THEN(member[F].lag = WIRE_LAG_NONE, take_out_of_chains(F), left_behind() == B);
+}
+
+static void the_target_of_a_transfer_has_more_time(void **unused)
+{
+    (void)unused;
+    CASE(add_chain("AB+C"), accuse(B, C), left_behind() == NOBODY);
+    THEN(row[C].accused_ns -= 40 * MS, left_behind() == C);
+    THEN(row[B].findings.why[0] = WIRE_LAG_DISK, left_behind() == NOBODY);
+    CASE(add_chain("AB+C"), accuse_of(C, C, WIRE_LAG_FULL), left_behind() == C);
+    CASE(leave_c_behind(), add_chain("ABC"), accuse(B, C), left_behind() == C);
+}
+
+/* True if C returns, after it has lagged and then kept up for so long. */
+static bool returns_after(uint64_t ns)
+{
+    leave_c_behind();
+    row[C].well_ns = membership_now(m) - ns;
+    return lagging_propose(m) && around.proposed.lag.id == ID(C) &&
+           around.proposed.lag.why == WIRE_LAG_NONE;
+}
+
+static bool returns(void)
+{
+    return returns_after(250 * MS);
+}
+
+static void a_member_returns_when_nothing_speaks_against_it(void **unused)
+{
+    (void)unused;
+    CASE(returns() && !returns_after(249 * MS));
+    CASE(make_late(C), !returns());
+    THEN(m->control->config.self = ID(C), returns());
+    CASE(accuse(B, C), !returns());
+    CASE(row[C].lasting.disk_ms = 50, !returns());
+    THEN(class->durability = RING_DURABILITY_MEMORY, returns());
+    CASE(accuse(C, D), !returns());
+    THEN(accuse(E, D), returns());
+    CASE(accuse(C, D), take_out_of_chains(D), returns());
+    CASE(accuse_of(C, C, WIRE_LAG_FULL), take_out_of_chains(C), !returns());
+}
+
+static void it_returns_at_once_if_it_is_needed(void **unused)
+{
+    (void)unused;
+    CASE(accuse(A, B), returns_after(0) && m->lag.noise.seen_ns == START_NS);
+    CASE(add_chain("DE"), accuse(D, E), !returns_after(0));
+    CASE(announce_stop(B), returns_after(0) && m->lag.noise.seen_ns == 0);
+    CASE(announce_stop(C), !returns_after(0));
+    CASE(announce_stop(D), take_out_of_chains(D), !returns_after(0));
+}
+
+static bool sees_noise(void)
+{
+    (void)lagging_propose(m);
+    return m->lag.noise.seen_ns != 0;
+}
+
+static void accusers_that_all_stay_late_are_noise(void **unused)
+{
+    (void)unused;
+    CASE(accuse(D, E), make_late(D), !sees_noise());
+    THEN(pass(251 * MS), sees_noise());
+    CASE(accuse(D, E), !sees_noise());
+    THEN(pass(251 * MS), !sees_noise());
+    CASE(!sees_noise());
+    THEN(pass(251 * MS), !sees_noise());
+}
+
+static void a_lagging_member_keeps_its_chains_until_others_can_replace_it(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB+C"), !lagging_holds_chain(m, 0) && !lagging_is_replaced(m, C));
+    CASE(leave_c_behind(), lagging_holds_chain(m, 0) && !lagging_is_replaced(m, C));
+    THEN(announce_stop(C), !lagging_holds_chain(m, 0));
+    CASE(leave_c_behind(), pass(AWAY_NS + 1), state->slots = 4, lagging_is_replaced(m, C));
+    THEN(isolate(D), !lagging_is_replaced(m, C));
+}
+
+TEST_GROUP(accusations)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_healthy_accuser_is_believed),
+        cmocka_unit_test(the_accused_must_be_up_and_know_its_chains),
+        cmocka_unit_test(one_that_accuses_several_needs_a_second_accuser),
+        cmocka_unit_test(the_gravest_credible_reason_counts),
+        cmocka_unit_test(a_member_stays_if_it_accuses_one_with_more_accusers),
+        cmocka_unit_test(the_target_of_a_transfer_has_more_time),
+        cmocka_unit_test(a_member_returns_when_nothing_speaks_against_it),
+        cmocka_unit_test(it_returns_at_once_if_it_is_needed),
+        cmocka_unit_test(accusers_that_all_stay_late_are_noise),
+        cmocka_unit_test(a_lagging_member_keeps_its_chains_until_others_can_replace_it),
+    };
+    return GROUP_RUN(tests);
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the commands LAG and MAX_LAG do to the cluster state (rule F5).
+ */
+#include "tests/decisions/control.h"
+
+static struct state_result result;
+
+static void begin(void)
+{
+    begin_as(A);
+    result = (struct state_result){0};
+}
+
+static bool may_lag(uint16_t slot)
+{
+    return state_may_lag(state, 0, slot, WIRE_LAG_LINK);
+}
+
+static void a_chain_spares_a_member_only_while_nothing_else_changes(void **unused)
+{
+    (void)unused;
+    CASE(may_lag(C) && !may_lag(D));
+    CASE(set_chain("ABC+D"), !may_lag(C) && !may_lag(D));
+    CASE(set_chain("ABC/D"), !may_lag(C));
+    CASE(split_chain(), !may_lag(C));
+    CASE(chain->leaver = 1 + B, may_lag(B) && !may_lag(C));
+}
+
+static void it_keeps_its_copies_and_its_racks(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB"), class->min_members = 1, !may_lag(B));
+    CASE(class->min_members = 3, !may_lag(C));
+    CASE(member[A].rack = member[B].rack = 1, member[C].rack = 2, may_lag(B) && !may_lag(C));
+}
+
+static void a_slow_disk_concerns_only_chains_on_disk(void **unused)
+{
+    (void)unused;
+    CASE(state_may_lag(state, 0, C, WIRE_LAG_DISK));
+    CASE(class->durability = RING_DURABILITY_MEMORY, may_lag(C));
+    THEN(!state_may_lag(state, 0, C, WIRE_LAG_DISK));
+}
+
+static void a_member_may_lag_again_while_it_returns(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB+C"), mark_lagging(C), state_chain_lag(state, 0) == RING_LAG_NONE);
+    CASE(leave_c_behind(), state_chain_lag(state, 0) == RING_LAG_BEHIND && !may_lag(C));
+    THEN(
+        member[C].lag = WIRE_LAG_NONE, state_chain_lag(state, 0) == RING_LAG_RETURNS && may_lag(C));
+    CASE(leave_c_behind(), class->min_members = 3, state_chain_lag(state, 0) == RING_LAG_RETURNS);
+    CASE(leave_c_behind(), state_chain_drop(state, 0), state_chain_lag(state, 0) == RING_LAG_NONE);
+}
+
+/* True if the command changes the ring. */
+static bool lag(uint16_t slot, enum wire_lag_why why)
+{
+    state_apply_lag(
+        state, &(struct command_lag){.id = ID(slot), .why = why, .epoch = EPOCH}, &result);
+    return result.ring;
+}
+
+static bool is_refused(uint16_t slot)
+{
+    return !lag(slot, WIRE_LAG_LINK) && result.status == TORC_STATUS_MISMATCH;
+}
+
+static void an_outdated_command_is_refused(void **unused)
+{
+    (void)unused;
+    CASE(is_refused(STRANGER));
+    CASE(mark_down(C), is_refused(C));
+    CASE(state->epoch++, is_refused(C));
+    CASE(state->max_lag.base_us = 0, is_refused(C));
+}
+
+static void a_command_changes_only_what_it_has_to(void **unused)
+{
+    (void)unused;
+    CASE(lag(B, WIRE_LAG_LINK) && chain_is("AC+B") && state_is_lagging(&member[B]));
+    CASE(!lag(D, WIRE_LAG_LINK) && !state_is_lagging(&member[D]));
+    CASE(!lag(C, WIRE_LAG_NONE) && chain_is("ABC"));
+    CASE(leave_c_behind(), !lag(C, WIRE_LAG_DISK));
+    CASE(leave_c_behind(), lag(C, WIRE_LAG_NONE) && chain->epoch == EPOCH);
+}
+
+static void set(uint32_t base_us, uint8_t doublings)
+{
+    const struct command_max_lag command = {.max_lag = {WIRE_MAX_LAG_AUTO, base_us, doublings}};
+    state_apply_max_lag(state, &command, &result);
+}
+
+static void only_another_length_of_read_leases_needs_new_chain_epochs(void **unused)
+{
+    (void)unused;
+    CASE(set(20000, 0), chain->epoch == EPOCH + 1);
+    CASE(leave_c_behind(), set(10000, 1), chain->epoch == EPOCH && state_is_lagging(&member[C]));
+    THEN(set(0, 0), !state_is_lagging(&member[C]));
+    CASE(state->level = LEVEL_0_4, set(20000, 0), result.status == TORC_STATUS_UPGRADE);
+}
+
+static bool is_recorded(uint8_t origin)
+{
+    const struct command_max_lag same = {.head.count = origin, .max_lag = state->max_lag};
+    state_apply_max_lag(state, &same, &result);
+    return result.changed;
+}
+
+static void from_level_6_on_an_operators_setting_is_recorded_even_if_it_is_the_same(void **unused)
+{
+    (void)unused;
+    CASE(!is_recorded(0) && is_recorded(COMMAND_BY_OPERATOR));
+    CASE(state->level = LEVEL_0_5, !is_recorded(COMMAND_BY_OPERATOR));
+}
+
+TEST_GROUP(lag_commands)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_chain_spares_a_member_only_while_nothing_else_changes),
+        cmocka_unit_test(it_keeps_its_copies_and_its_racks),
+        cmocka_unit_test(a_slow_disk_concerns_only_chains_on_disk),
+        cmocka_unit_test(a_member_may_lag_again_while_it_returns),
+        cmocka_unit_test(an_outdated_command_is_refused),
+        cmocka_unit_test(a_command_changes_only_what_it_has_to),
+        cmocka_unit_test(only_another_length_of_read_leases_needs_new_chain_epochs),
+        cmocka_unit_test(from_level_6_on_an_operators_setting_is_recorded_even_if_it_is_the_same),
+    };
+    return GROUP_RUN(tests);
+}

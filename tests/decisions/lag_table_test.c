@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a voter concludes from heartbeats, and from the commands that it applies (rules F4 and F8).
+ */
+#include "tests/decisions/control.h"
+
+static void begin(void)
+{
+    begin_as(A);
+    state->slots = 3;
+}
+
+static void report_sync(uint16_t slot, uint32_t ms)
+{
+    const struct {
+        struct wire_heartbeat head;
+        struct wire_silent own;
+    } beat = {{.frame.length = sizeof beat.head + sizeof beat.own}, {.id = ID(slot), .for_ms = ms}};
+    lag_note_heartbeat(m, slot, member[slot].incarnation, &beat.head);
+}
+
+static bool is_slow(uint16_t slot)
+{
+    return lag_disk_exceeds(m, slot, 100);
+}
+
+static void a_disk_is_slow_beside_half_of_those_that_count(void **unused)
+{
+    (void)unused;
+    CASE(report_sync(C, 99), !is_slow(C));
+    CASE(report_sync(C, 100), is_slow(C));
+    THEN(report_sync(B, 100), is_slow(C));
+    THEN(isolate(A), !is_slow(C));
+    CASE(report_sync(C, 100), member[C].incarnation++, !is_slow(C));
+    CASE(report_sync(C, 100), mark_down(A), mark_down(B), !is_slow(C));
+}
+
+static bool delays_after(unsigned looks)
+{
+    while (looks-- > 0)
+        lag_compare_disks(m);
+    return lag_disk_delays_chains(m, C);
+}
+
+static void a_disk_delays_chains_if_it_stays_slow_and_they_wait_for_it(void **unused)
+{
+    (void)unused;
+    CASE(report_sync(C, 100), !delays_after(3) && delays_after(1) && row[C].disk_ms == 100);
+    THEN(class->durability = RING_DURABILITY_MEMORY, !delays_after(1));
+    THEN(row[C].lasting.unlocked = true, delays_after(1));
+    THEN(m->leader.leading = false, !delays_after(0));
+    CASE(report_sync(C, 100), isolate(C), delays_after(1));
+}
+
+static void a_clock_that_has_just_begun_proves_nothing(void **unused)
+{
+    (void)unused;
+    CASE(m->control->now_ns = MS, row[B].prompt_ns = 0, !lag_is_prompt(m, B));
+    THEN(around.term++, lag_election_step(m), !m->lag.election.has_deposed);
+}
+
+/* Notes that the member has lagged. True if that is a sign of general noise. */
+static bool is_noise(uint16_t slot)
+{
+    lag_note_lagged(m, &member[slot]);
+    return m->lag.noise.seen_ns != 0;
+}
+
+static void lag_is_noise_soon_after_a_false_alarm_about_another(void **unused)
+{
+    (void)unused;
+    CASE(!is_noise(B) && !is_noise(B) && is_noise(C));
+    CASE(is_noise(B), mark_down(B), !is_noise(C));
+    CASE(is_noise(B), member[B].incarnation++, !is_noise(C));
+    CASE(is_noise(B), mark_lagging(B), !is_noise(C));
+    CASE(is_noise(B), pass(10000 * MS), !is_noise(C));
+}
+
+static void apply(void)
+{
+    pass(MS);
+    state->epoch++;
+    lag_applied(m, false);
+}
+
+static void change_chain(const char *text)
+{
+    set_chain(text);
+    chain->epoch = state->epoch + 1;
+    apply();
+}
+
+static bool must_adopt(uint16_t slot)
+{
+    return row[slot].must_adopt == state->epoch;
+}
+
+static void a_member_must_adopt_each_ring_that_changes_its_grantors(void **unused)
+{
+    (void)unused;
+    CASE(apply(), !must_adopt(A));
+    CASE(change_chain("CAB"), !must_adopt(A));
+    CASE(change_chain("AB"), must_adopt(A) && must_adopt(B));
+    THEN(change_chain("ABC"), must_adopt(A) && !must_adopt(C));
+    CASE(member[B].incarnation++, apply(), must_adopt(B));
+    CASE(add_chain("BC"), apply(), must_adopt(A));
+    CASE(state->max_lag.base_us = 0, apply(), state->max_lag.base_us = 10000, apply(),
+        must_adopt(A));
+    CASE(set_chain("AB"), state->epoch++, lag_applied(m, true), must_adopt(A));
+    THEN(change_chain("ABC"), must_adopt(A));
+}
+
+static void each_lag_counts_once_and_not_in_a_replay(void **unused)
+{
+    (void)unused;
+    CASE(mark_lagging(C), apply(), apply(), m->lag.lags == 1);
+    THEN(member[C].lag = WIRE_LAG_NONE, apply(), m->lag.lags == 1);
+    CASE(m->control->config.incarnation++, mark_lagging(C), apply(), m->lag.lags == 0);
+    CASE(apply(), leave_c_behind(), apply(), apply(), m->lag.short_ns == MS);
+    THEN(state->max_lag.base_us = 0, apply(), m->lag.short_since_ns == 0);
+}
+
+/* Returns how many relapses of the noise are counted after that change. */
+static unsigned doubled(uint8_t doublings)
+{
+    state->max_lag.doublings = doublings;
+    apply();
+    return m->lag.noise.rises.times;
+}
+
+static void only_a_rise_after_a_fall_is_a_relapse(void **unused)
+{
+    (void)unused;
+    CASE(doubled(0) == 0 && doubled(1) == 1 && doubled(2) == 1);
+    THEN(doubled(1) == 1 && doubled(2) == 2 && doubled(3) == 2);
+    CASE(m->control->config.incarnation++, doubled(1) == 0);
+}
+
+TEST_GROUP(lag_table)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_disk_is_slow_beside_half_of_those_that_count),
+        cmocka_unit_test(a_disk_delays_chains_if_it_stays_slow_and_they_wait_for_it),
+        cmocka_unit_test(a_clock_that_has_just_begun_proves_nothing),
+        cmocka_unit_test(lag_is_noise_soon_after_a_false_alarm_about_another),
+        cmocka_unit_test(a_member_must_adopt_each_ring_that_changes_its_grantors),
+        cmocka_unit_test(each_lag_counts_once_and_not_in_a_replay),
+        cmocka_unit_test(only_a_rise_after_a_fall_is_a_relapse),
+    };
+    return GROUP_RUN(tests);
+}

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# Single decisions of the engine, in situations that are set by hand (case.h).
+
+decision_groups = ['accusations', 'backlogs', 'commit', 'continuation', 'former_members', 'grants', 'lag_commands',
+  'lag_election', 'lag_reports', 'lag_table', 'lag_verdicts', 'max_lag', 'reads', 'rejoins']
+decision_sources = files('case.c', 'control.c', 'worker.c')
+foreach name : decision_groups
+  decision_sources += files(name + '_test.c')
+endforeach
+# control.c and worker.c play Raft, the network and the store.
+decision_link_args = []
+foreach name : ['consensus_event', 'consensus_leader_id', 'consensus_propose', 'packet_send', 'peer_of', 'raft_member',
+    'raft_member_count', 'raft_member_role', 'raft_term', 'isolated_bars_join', 'stale_survey_follow',
+    'machine_read', 'machine_read_at_once', 'machine_read_belongs', 'machine_read_is_dirty', 'machine_read_snapshot',
+    'session_count', 'vnode_datagram_start',
+    'vnode_probe', 'vnode_refuse_frame', 'vnode_reply', 'worker_path_probe', 'worker_report_round_trip', 'worker_self']
+  decision_link_args += '-Wl,--wrap=' + name
+endforeach
+test_decisions = executable('test-decisions', decision_sources, link_args: decision_link_args,
+  dependencies: [engine_by_file_dep, group_dep])
+foreach name : decision_groups
+  test('decisions-' + name.replace('_', '-'), test_decisions, args: name, suite: 'unit')
+endforeach

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * How the leader brings the former member B back into a read-only chain (rule N4).
+ */
+#include "tests/decisions/control.h"
+
+static struct recovered_chain *report;
+
+static struct recovered_chain sound_copy_of_b(void)
+{
+    return (struct recovered_chain){.incarnation = 1, .held_epoch = EPOCH, .slot = B, .worker = 1};
+}
+
+static void begin(void)
+{
+    begin_as(A);
+    set_chain("A/B");
+    holders_begin(m);
+    report = m->leader.recovered;
+    *report = sound_copy_of_b();
+}
+
+static bool proposes(uint8_t type, uint16_t slot)
+{
+    const struct command_step *step = &around.proposed.logs.log[0].step;
+    return holders_propose(m) && step->type == type && step->slot == slot;
+}
+
+static bool waits(void)
+{
+    return !holders_propose(m);
+}
+
+static void it_joins_before_others_on_the_worker_that_has_its_copy(void **unused)
+{
+    (void)unused;
+    CASE(proposes(COMMAND_JOIN, B) && holders_go_first(m, 0) && holders_worker(m, 0, B) == 1);
+    CASE(set_chain("A+D/B"), proposes(COMMAND_DROP, D));
+    CASE(set_chain("A+C/BC"), waits());
+    CASE(report->held_epoch--, waits() && holders_worker(m, 0, B) == RECOVERED_NO_WORKER);
+    CASE(isolate(B), waits() && !holders_go_first(m, 0));
+    CASE(mark_down(A), !holders_go_first(m, 0));
+    CASE(announce_stop(B), waits());
+    CASE(around.barred_joiners = BIT(B), waits());
+    CASE(m->digests.chain[0].is_pinned = true, waits());
+}
+
+static void without_a_sound_copy_it_is_struck_off(void **unused)
+{
+    (void)unused;
+    CASE(report->suspect = WIRE_KEPT_DAMAGED, proposes(COMMAND_STRIKE, B));
+    THEN(holders_worker(m, 0, B) == RECOVERED_NO_WORKER);
+    THEN(report->held_epoch--, waits());
+    CASE(member[B].disk = 0, proposes(COMMAND_STRIKE, B));
+    CASE(report->ahead_of = chain->resumed.epoch = 2, proposes(COMMAND_AHEAD, B));
+}
+
+static void wait_long(void)
+{
+    (void)holders_propose(m);
+    pass(AWAY_NS);
+}
+
+static void it_is_awaited_for_data_away_or_for_a_whole_split(void **unused)
+{
+    (void)unused;
+    CASE(wait_long(), waits() && !holders_go_first(m, 0));
+    THEN(m->leader.recovered_news = true, m->plan.planned_changes = 1,
+        waits() && m->plan.planned_changes == 1);
+    CASE(set_chain("AC"), m->plan.planned_changes = 1, waits() && m->plan.planned_changes == 1);
+    CASE(set_chain("AC/DB"), mark_down(D), proposes(COMMAND_JOIN, B));
+    THEN(wait_long(), proposes(COMMAND_STRIKE, B));
+    CASE(split_chain(), wait_long(), proposes(COMMAND_JOIN, B));
+}
+
+static bool looks_again(void)
+{
+    (void)holders_propose(m);
+    return m->leader.recovered_news;
+}
+
+static void the_leader_looks_only_while_something_may_follow(void **unused)
+{
+    (void)unused;
+    CASE(announce_stop(B), looks_again());
+    CASE(isolate(B), !looks_again());
+    CASE(isolate(B), member[B].disk = 0, looks_again());
+    CASE(isolate(B), split_chain(), looks_again());
+    CASE(set_chain("AB"), split_chain(), !looks_again());
+    CASE(m->leader.recovered_news = false, m->stale.has_news = true, waits());
+    CASE(m->leader.recovered_news = false, around.has_survey = true, waits());
+    THEN(m->stale.has_news = true, proposes(COMMAND_JOIN, B));
+}
+
+static void the_command_fits_its_limit_and_the_level(void **unused)
+{
+    (void)unused;
+    begin();
+    for (size_t place = 1; place <= COMMAND_LOGS_MAX; place++) {
+        add_chain("A/B");
+        report[place * state->stride] = sound_copy_of_b();
+    }
+    THEN(holders_propose(m) && around.proposed.logs.head.count == COMMAND_LOGS_MAX);
+    CASE(set_chain("b"), state->level = LEVEL_0_3 - 1, holders_propose(m));
+    THEN(command_type(&around.proposed) == COMMAND_STEPS);
+}
+
+TEST_GROUP(rejoins)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_joins_before_others_on_the_worker_that_has_its_copy),
+        cmocka_unit_test(without_a_sound_copy_it_is_struck_off),
+        cmocka_unit_test(it_is_awaited_for_data_away_or_for_a_whole_split),
+        cmocka_unit_test(the_leader_looks_only_while_something_may_follow),
+        cmocka_unit_test(the_command_fits_its_limit_and_the_level),
+    };
+    return GROUP_RUN(tests);
+}
