@@ -100,6 +100,8 @@ JOBS = {
     "search": Job("the simulator on fresh seeds, for a quarter of an hour", "main", [
         "ninja -C build-test tests/torc-sim",
         "tools/soak 0.25 --sim build-test/tests/torc-sim"], (MAIN,)),
+    "terms": Job("a test must notice each dropped term of a condition, in the code that keeps data safe", "test", [
+        "tests/mutants/terms"]),
     "models": Job("Spin explores the rules of replication", "test", [
         Tests(MAIN, "model")]),
     "fuzz": Job("each fuzzer for 30 s", "test", [
