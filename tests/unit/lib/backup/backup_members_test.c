@@ -11,7 +11,7 @@ enum { HEAD = 1, MIDDLE, DOWN, MOVED, GONE, GONE_TOO };
 static const struct ring ring = {.partitions = 1,
     .members = 4,
     .classes = 1,
-    .class = {{.partitions = 1}},
+    .class = {{.partitions = 1, .min_members = 2}},
     .chain = (struct ring_replica[]){{0, 0}, {1, 0}, {2, 0}},
     .chain_length = (uint8_t[]){3},
     .member = (struct ring_member[]){{.incarnation = HEAD, .state = RING_MEMBER_OK},
