@@ -141,21 +141,24 @@ static bool is_no_lock(void *context, const struct wire_doubt *lock)
     return false;
 }
 
-static void note_worker_records(void *has_records, const struct log_segment *segment)
+struct worker_logs {
+    bool has_records, is_damaged;
+};
+
+static void note_segment(void *context, const struct log_segment *segment)
 {
-    if (segment->stream != TORC_DISK_STREAM_RAFT && segment->stream != TORC_DISK_STREAM_COPY)
-        *(bool *)has_records |= segment->records + segment->damaged != 0 || segment->unreadable;
+    struct worker_logs *logs = context;
+    if (segment->stream == TORC_DISK_STREAM_RAFT || segment->stream == TORC_DISK_STREAM_COPY)
+        return;
+    logs->has_records |= segment->records != 0;
+    logs->is_damaged |=
+        segment->damaged != 0 || segment->unreadable || segment->is_missing || segment->lacks_next;
 }
 
-/* Logs that are damaged, or cannot be replayed, may have keys. */
-static bool may_have_keys(const struct server *server, struct stopped_node *node)
+/* Logs that cannot be replayed may have keys. */
+static bool may_have_keys(struct stopped_node *node)
 {
     static const struct stopped_services none;
-    if (!node->state.claimed) {
-        bool has_records = false;
-        struct log_reader reader = {.segment = note_worker_records, .context = &has_records};
-        return log_read(server->cli, node->path, &reader) != CLI_DONE || has_records;
-    }
     if (!stopped_node_load(node, &node->state, &none))
         return true;
     for (uint32_t place = 0; place < node->state.places; place++) {
@@ -184,7 +187,13 @@ static bool is_unused(struct server *server, struct stopped_node *node)
 {
     if (server->own.members > 1)
         return refuse(server, "belongs to a cluster with other members");
-    if (server->own.shows_data || (node != NULL && may_have_keys(server, node)))
+    /* A replay does not find a partition whose first records are lost, and so sees no damage. */
+    struct worker_logs logs = {0};
+    struct log_reader reader = {.segment = note_segment, .context = &logs};
+    if (node != NULL && (log_read(server->cli, node->path, &reader) != CLI_DONE || logs.is_damaged))
+        return refuse(server, "has damaged logs that may hold keys (see torc log verify)");
+    if (server->own.shows_data ||
+        (node != NULL && (node->state.claimed ? may_have_keys(node) : logs.has_records)))
         return refuse(server, "has keys, buckets or accounts");
     return true;
 }
