@@ -19,6 +19,8 @@ foreach name : ['commands', 'database', 'delivery', 'documents', 'door', 'expiry
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, played_engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
 endforeach
+test('unit-redis-peer', executable('unit-test-redis-peer', 'peer_test.c', link_whole: redis_table,
+  c_args: '-D_GNU_SOURCE', dependencies: [redis_server_dep, played_engine_dep, cmocka]), suite: 'unit')
 # The door and libtorc in a simulated world.
 foreach name : ['abandon', 'open', 'order', 'trips', 'waiting', 'world']
   program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c',

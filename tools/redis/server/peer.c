@@ -107,6 +107,10 @@ static void close_socket(struct peer *peer)
         return;
     SSL_free(peer->session);
     peer->session = NULL;
+    /* A process for scripts that is just starting still has a copy of each socket. Until that is
+     * closed too, epoll would report events with the pointer to a peer that has been freed. */
+    (void)epoll_ctl(peer->peers->epoll, EPOLL_CTL_DEL, peer->descriptor, NULL);
+    (void)epoll_ctl(peer->peers->closes, EPOLL_CTL_DEL, peer->descriptor, NULL);
     close(peer->descriptor);
     enter(peer, PEER_CLOSED);
 }
