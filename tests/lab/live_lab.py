@@ -20,7 +20,6 @@ TORC, TORCD = BUILD / "tools/torc", BUILD / "tools/torcd"
 CHECK = BUILD / "tests/torc-check-history"
 PORT = 20000 + os.getpid() * 16 % 12000
 PATIENCE_S = 60
-SLOW = "  heartbeat: 40ms\n  lease: 400ms\n"  # so that members stay members on a busy machine
 
 
 class Lab:
