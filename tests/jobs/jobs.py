@@ -72,6 +72,7 @@ JOBS = {
         "tools/lint format shell python",
         "tests/jobs/check.py",
         "tests/mutants/run --check",
+        "tests/mutants/terms --check",
         "tests/jobs/options.py",
         "tests/jobs/tidy_test.py",
         "tools/site --build build-test",
