@@ -134,6 +134,7 @@ def mistakes_change_nothing(first: Server, second: Server) -> None:
     first.ask("account", "add", "shop", "--read", "--file", first.folder / "shop")
     second.is_refused("file of an account", "--keys", first.folder / "shop", status=2)
     second.is_refused("key", "--keys", second.keys, "--timeout", 1, status=4)
+    assert "no node answers" in second.command("join", "127.0.1.9", "--timeout", 0.1, status=4)
     second.is_refused("loopback", "--address", "192.0.2.1")
     second.is_refused("in use", "--address", SEED)
     second.is_refused("exists at another address", "--name", "n1")

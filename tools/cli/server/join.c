@@ -61,9 +61,31 @@ static void read_members(struct join *join)
     }
 }
 
-static bool ask_leader(struct join *join, const struct cli *cli)
+static bool reach_cluster(struct join *join)
 {
     struct server *server = join->server;
+    const struct torc_client_options options = {.keys = server->options.keys};
+    const char *seed = server->cli->argument[0];
+    struct torc_ring_info ring;
+    char why[256];
+    if (torc_client_create(seed, &options, &join->client, why, sizeof why) != 0)
+        return SERVER_FAIL(server, CLI_USAGE, "%s", why);
+    if (torc_client_ring(join->client, server->cli->timeout_ns, &ring) == 0)
+        return true;
+    const char *cause = client_known_fault(join->client);
+    if (*cause != 0)
+        return SERVER_FAIL(server, CLI_UNREACHABLE, "cannot join %s with --keys \"%s\": %s", seed,
+            options.keys, cause);
+    return SERVER_FAIL(server, CLI_UNREACHABLE,
+        "no node answers at %s: check the address and the firewall, and that torc server listen "
+        "has run on the first server. If the cluster has no key file, give --keys \"\"",
+        seed);
+}
+
+static bool ask_leader(struct join *join)
+{
+    struct server *server = join->server;
+    const struct cli *cli = server->cli;
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
     char why[STATUS_TEXT_BYTES];
     while (!(join->status = status_ask(join->client, cli->timeout_ns)).leads &&
@@ -293,15 +315,8 @@ static bool carry_out(struct join *join)
 bool server_join(struct server *server)
 {
     struct join join = {.server = server};
-    struct cli cli = *server->cli;
-    if (!node_file_check_keys(server))
-        return false;
-    cli.seed = cli.argument[0];
-    cli.keys_file = server->options.keys;
-    join.client = cli_connect(&cli, &server->exit);
-    if (join.client == NULL)
-        return false;
-    const bool is_fine = ask_leader(&join, &cli) && choose_address(&join) && choose_member(&join) &&
+    const bool is_fine = node_file_check_keys(server) && reach_cluster(&join) &&
+                         ask_leader(&join) && choose_address(&join) && choose_member(&join) &&
                          edit_file(&join) && carry_out(&join);
     status_free(&join.status);
     torc_client_close(join.client);

@@ -79,7 +79,8 @@ bool own_address_take(struct server *server, const char *text)
 bool own_address_choose(struct server *server, struct torc_addr peer)
 {
     const struct torc_addr own = server->self.member.address;
-    if (own.ip != 0 && endpoint_is_loopback(own.ip) == endpoint_is_loopback(peer.ip) &&
+    if (own.ip != 0 && endpoint_family_of(own.ip) == endpoint_family_of(peer.ip) &&
+        endpoint_is_loopback(own.ip) == endpoint_is_loopback(peer.ip) &&
         try_to_listen(server, own) != EADDRNOTAVAIL)
         return true;
     char host[ENDPOINT_NAME_BYTES];
