@@ -461,7 +461,7 @@ int client_recovery_report(struct torc_client *client, struct torc_addr node, ui
 struct torc_addr client_foreign_seed(struct torc_client *client, uint64_t patience_ns)
 {
     struct torc_addr foreign = {0};
-    char *image = malloc(CLIENT_INFO_BYTES_MAX);
+    char *image = calloc(1, CLIENT_INFO_BYTES_MAX);
     const struct ring_image_head *head = (const struct ring_image_head *)image;
     for (uint32_t i = 0; image != NULL && foreign.port == 0 && i < client->config.seeds; i++) {
         const struct torc_addr seed = client->config.seed[i];
