@@ -2,6 +2,7 @@
  *
  * The sockets of clients, and the events that epoll reports for them.
  */
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -37,8 +38,59 @@ static void a_freed_peer_gets_no_event(void **state)
     clear(table);
 }
 
+/* Returns the client's end. */
+static int connect_to(struct peers *peers)
+{
+    int ends[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+    peers_admit(peers, ends[0], NULL);
+    return ends[1];
+}
+
+static void send_text(int client, const char *text)
+{
+    assert_int_equal(write(client, text, strlen(text)), strlen(text));
+}
+
+/* P11. Both writes and the close between them arrive after epoll has reported one of the clients.
+ * The second client may close as well. */
+static void a_close_within_a_turn_precedes_later_commands(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 8; i++) {
+        struct table *table = lay();
+        struct epoll_event event;
+        struct peers peers;
+        table->is_reversed = (i & 1) != 0;
+        peers_init(&peers, &table->door, epoll_create1(0), epoll_create1(0));
+        const int first = connect_to(&peers), second = connect_to(&peers);
+        untouch(table);
+        send_text((i & 2) != 0 ? first : second, "PING\n");
+        assert_int_equal(epoll_wait(peers.epoll, &event, 1, 0), 1);
+
+        send_text(first, "SET k old\n");
+        shutdown(first, SHUT_WR);
+        send_text(second, "SET k new\n");
+        if ((i & 4) != 0)
+            shutdown(second, SHUT_WR);
+        peer_serve(event.data.ptr, event.events);
+        shutdown(second, SHUT_WR);
+        peers_take_closes(&peers);
+        settle(table);
+
+        close(first);
+        close(second);
+        peers_settle(&peers);
+        check(table, "GET k\n", "$3\r\nnew\r\n");
+        close(peers.epoll);
+        close(peers.closes);
+        clear(table);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_freed_peer_gets_no_event)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_freed_peer_gets_no_event),
+        cmocka_unit_test(a_close_within_a_turn_precedes_later_commands)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,8 +44,9 @@ struct peer {
     TAILQ_ENTRY(peer) queued;
     uint64_t queued_ns;
     enum peer_phase phase;
-    bool holds;      /* answers wait for those of commands that still run */
-    bool has_spoken; /* its first bytes were looked at */
+    bool holds;        /* answers wait for those of commands that still run */
+    bool has_spoken;   /* its first bytes were looked at */
+    bool has_received; /* bytes that wait for run_received */
     int descriptor;
     uint32_t events;   /* that epoll watches */
     uint64_t since_ns; /* when the client last took answers, or had none to take */
@@ -194,20 +195,40 @@ static void end_input(struct peer *peer)
     connection_hang_up(peer->connection);
 }
 
-/* Receives what there is, as far as it fits. False: nothing came. */
-static bool receive(struct peer *peer)
+/* Reads what there is, as far as it fits. False: nothing came. Otherwise call run_received. */
+static bool read_requests(struct peer *peer)
 {
     size_t bytes, moved = 0;
     uint8_t *space = connection_space(peer->connection, &bytes);
     const enum transfer transfer =
         bytes != 0 ? read_bytes(peer, space, bytes, &moved) : TRANSFER_LATER;
+    peer->has_received = transfer == TRANSFER_DONE;
     if (transfer == TRANSFER_DONE)
-        connection_received(peer->connection, moved);
+        connection_hold_received(peer->connection, moved);
     else if (transfer == TRANSFER_END)
         end_input(peer);
     else if (transfer == TRANSFER_FAILED)
         peer_lose(peer);
     return transfer == TRANSFER_DONE;
+}
+
+static void run_received(struct peer *peer)
+{
+    if (!peer->has_received)
+        return;
+    peer->has_received = false;
+    connection_run_received(peer->connection);
+}
+
+/* P11. The requests may have been sent after a close that came in this very turn. Only a look after
+ * the read finds all such closes. False: nothing came. */
+static bool receive(struct peer *peer)
+{
+    if (!read_requests(peer))
+        return false;
+    peers_take_closes(peer->peers);
+    run_received(peer);
+    return true;
 }
 
 static void send_answers(struct peer *peer)
@@ -373,18 +394,51 @@ static bool answers_proxy(struct peer *peer)
     return true;
 }
 
+/* True if the peer has requests to read. */
+static bool serve_without_reading(struct peer *peer, uint32_t events)
+{
+    size_t moved;
+    if (!peer->has_spoken && answers_proxy(peer))
+        return false;
+    switch (peer->phase) {
+    case PEER_HANDSHAKE:
+        shake_hands(peer);
+        return false;
+    case PEER_SERVING:
+        if ((events & (EPOLLERR | EPOLLHUP)) != 0)
+            peer_lose(peer);
+        else if ((events & (EPOLLIN | EPOLLRDHUP)) == EPOLLRDHUP &&
+                 blocking_is_waiting(peer->connection))
+            end_input(peer);
+        connection_touch(peer->connection);
+        return peer->phase == PEER_SERVING && (events & EPOLLIN) != 0;
+    case PEER_LEAVING: {
+        static uint8_t unused[DISCARD_BYTES]; /* with MSG_TRUNC, TCP copies nothing to it */
+        const enum transfer transfer =
+            socket_transfer(recv(peer->descriptor, unused, sizeof unused, MSG_TRUNC), &moved);
+        if (transfer == TRANSFER_END || transfer == TRANSFER_FAILED)
+            peer_lose(peer);
+        return false;
+    }
+    case PEER_CLOSED: /* earlier in this turn */
+        break;
+    }
+    return false;
+}
+
 /* If the client has only finished sending, later commands wait for the keys of all its requests.
  * So those are read now. The socket's buffer limits how many there can be. */
 static void take_close(struct peer *peer, uint32_t events)
 {
     struct connection *connection = peer->connection;
+    run_received(peer); /* these requests precede this close, and so all further ones */
     if (peer->phase == PEER_HANDSHAKE || !peer->has_spoken || (events & (EPOLLERR | EPOLLHUP)) != 0)
-        peer_serve(peer, events);
+        (void)serve_without_reading(peer, events);
     if (peer->phase != PEER_SERVING)
         return;
     connection->is_draining = !connection_has_waited(connection);
-    while (receive(peer))
-        continue;
+    while (read_requests(peer))
+        run_received(peer);
     connection->is_draining = false;
     connection_hang_up(connection);
     connection_touch(connection);
@@ -402,33 +456,8 @@ void peers_take_closes(struct peers *peers)
 
 void peer_serve(struct peer *peer, uint32_t events)
 {
-    size_t moved;
-    if (!peer->has_spoken && answers_proxy(peer))
-        return;
-    switch (peer->phase) {
-    case PEER_HANDSHAKE:
-        shake_hands(peer);
-        return;
-    case PEER_SERVING:
-        if ((events & (EPOLLERR | EPOLLHUP)) != 0)
-            peer_lose(peer);
-        else if ((events & EPOLLIN) != 0)
-            (void)receive(peer);
-        else if ((events & EPOLLRDHUP) != 0 && blocking_is_waiting(peer->connection))
-            end_input(peer);
-        connection_touch(peer->connection);
-        return;
-    case PEER_LEAVING: {
-        static uint8_t unused[DISCARD_BYTES]; /* with MSG_TRUNC, TCP copies nothing to it */
-        const enum transfer transfer =
-            socket_transfer(recv(peer->descriptor, unused, sizeof unused, MSG_TRUNC), &moved);
-        if (transfer == TRANSFER_END || transfer == TRANSFER_FAILED)
-            peer_lose(peer);
-        return;
-    }
-    case PEER_CLOSED: /* earlier in this turn */
-        return;
-    }
+    if (serve_without_reading(peer, events))
+        (void)receive(peer);
 }
 
 /* ---- the end of a turn ---- */

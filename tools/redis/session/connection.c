@@ -201,15 +201,29 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
                                      : input_space(connection, bytes);
 }
 
-void connection_received(struct connection *connection, size_t bytes)
+void connection_hold_received(struct connection *connection, size_t bytes)
 {
+    TORC_ASSERT(!connection->is_working);
+    connection->is_working = true;
     connection->door->counters.bytes_in += bytes;
-    fence_received(connection);
     if (connection->fills_backlog)
         backlog_added(&connection->backlog, bytes);
     else
         connection->end += bytes;
+}
+
+void connection_run_received(struct connection *connection)
+{
+    TORC_ASSERT(connection->is_working);
+    connection->is_working = false;
+    fence_received(connection);
     work(connection);
+}
+
+void connection_received(struct connection *connection, size_t bytes)
+{
+    connection_hold_received(connection, bytes);
+    connection_run_received(connection);
 }
 
 void connection_resume(struct connection *connection)

@@ -145,7 +145,7 @@ struct connection {
     bool has_finished;     /* the client sends no more; ends once all that came is answered */
     bool is_lost;          /* the client takes no answers any more */
     bool is_touched;       /* on door->touched */
-    bool is_working;       /* work() runs */
+    bool is_working;       /* work() runs, or has to wait */
     bool has_work;         /* work() has to run once more */
 };
 
@@ -169,6 +169,10 @@ bool connection_wants_bytes(const struct connection *connection);
 
 /* So many bytes came in there. */
 void connection_received(struct connection *connection, size_t bytes);
+
+/* The same in two steps. Between them, the connection begins and ends no command. */
+void connection_hold_received(struct connection *connection, size_t bytes);
+void connection_run_received(struct connection *connection);
 
 /* Begins the commands that had to wait. */
 void connection_resume(struct connection *connection);
