@@ -6,7 +6,10 @@
  * One pass over the file adds up what the chosen keys would be charged, for each group of
  * partitions. If that fits even without counting the keys that they replace, the check ends.
  * Otherwise a second pass looks each key up. A group without other keys has nothing to protect, so
- * an estimate never keeps a backup out of a new cluster.
+ * an estimate never keeps a backup out of a new cluster, also if the restore is repeated.
+ *
+ * What strings need is known, but what collections need is not, nor how full each partition is. So
+ * a restore is refused only if it does not fit at best. If it may not fit, it gets a warning.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -27,11 +30,14 @@
 #define REPORT_BYTES (UINT64_C(64) << 20) /* between two chances to cancel */
 #define TOP_ROWS     (2 + WIRE_TOP_KINDS * WIRE_TOP_ROWS * TORC_WORKERS_MAX)
 #define LEADER_SHARE 8u  /* of the memory of group 0: what a new group gets by default */
-#define SPARED_SHARE 10u /* of a group's memory: what --into leaves free */
+#define SPARED_SHARE 10u /* of a group's memory: what --into should leave free */
+#define PACKED_SHARE 8u  /* of a collection's memory: what fuller pages may save */
+
+enum outlook { EXPECTED, AT_BEST, OUTLOOKS };
 
 struct partition {
-    int64_t growth;       /* bytes */
-    uint64_t used, quota; /* 0: it is not among the largest, which the nodes list */
+    int64_t growth[OUTLOOKS]; /* bytes */
+    uint64_t used, quota;     /* 0: it is not among the largest, which the nodes list */
 };
 
 struct group {
@@ -39,9 +45,9 @@ struct group {
     struct ring_class class;
     bool evicts;
     struct torc_group_usage usage;
-    int64_t growth;    /* bytes, of all its partitions */
-    int64_t unplaced;  /* of these, the bytes whose partition is not known yet */
-    uint64_t replaced; /* keys of the cluster */
+    int64_t growth[OUTLOOKS];   /* bytes, of all its partitions */
+    int64_t unplaced[OUTLOOKS]; /* of these, the bytes whose partition is not known yet */
+    uint64_t own_keys; /* keys of the cluster that are replaced, or seem to be restored already */
 };
 
 /* What a group, or one of its partitions, needs and has. */
@@ -102,8 +108,10 @@ static void read_largest(struct room *room, uint32_t node)
         if (row->kind != WIRE_TOP_SIZE || row->class >= RING_CLASSES_MAX)
             continue;
         struct partition *partition = partition_of(room, &room->group[row->class], row->partition);
-        if (partition != NULL)
-            *partition = (struct partition){partition->growth, row->usage.bytes, row->usage.quota};
+        if (partition != NULL) {
+            partition->used = row->usage.bytes;
+            partition->quota = row->usage.quota;
+        }
     }
 }
 
@@ -148,15 +156,23 @@ struct addition {
     struct partition *partition; /* NULL: not known */
     uint64_t bytes, version;
     uint32_t elements, key_bytes;
+    bool is_string;
 };
 
-static void grow(const struct addition *key, int64_t bytes)
+static void grow(const struct addition *key, int64_t expected, int64_t at_best)
 {
-    key->group->growth += bytes;
-    if (key->partition != NULL)
-        key->partition->growth += bytes;
-    else
-        key->group->unplaced += bytes;
+    int64_t *part = key->partition != NULL ? key->partition->growth : key->group->unplaced;
+    key->group->growth[EXPECTED] += expected;
+    key->group->growth[AT_BEST] += at_best;
+    part[EXPECTED] += expected;
+    part[AT_BEST] += at_best;
+}
+
+/* `freed`: the bytes of the key that it replaces. */
+static void grow_by_key(const struct addition *key, uint64_t freed)
+{
+    const int64_t bytes = (int64_t)key->bytes - (int64_t)freed;
+    grow(key, bytes, key->is_string ? bytes : bytes - (int64_t)(key->bytes / PACKED_SHARE));
 }
 
 /* A look tells only how many elements a collection has. They count as much as those of the file. */
@@ -170,6 +186,14 @@ static uint64_t live_bytes(const struct addition *key, const struct torc_done *l
     return (uint64_t)((unsigned __int128)key->bytes * (uint64_t)live->number / key->elements);
 }
 
+/* True if an interrupted restore may have written the key, or the first part of it. */
+static bool seems_restored(const struct addition *key, const struct torc_done *live)
+{
+    if (key->is_string != (live->type == TORC_TYPE_STRING))
+        return false;
+    return key->is_string ? live_bytes(key, live) == key->bytes : live->number <= key->elements;
+}
+
 static void take_look(void *context, const struct torc_acted *acted)
 {
     struct addition *key = context;
@@ -181,11 +205,13 @@ static void take_look(void *context, const struct torc_acted *acted)
                 key->group->name, torc_status_text(acted->status));
         key->room->has_failed_look = true;
     } else if (live->status != TORC_STATUS_OK) {
-        grow(key, (int64_t)key->bytes);
+        grow_by_key(key, 0);
     } else if (job->options.overwrite ||
                (job->options.lost != NULL && live->version < key->version)) {
-        grow(key, (int64_t)key->bytes - (int64_t)live_bytes(key, live));
-        key->group->replaced++;
+        grow_by_key(key, live_bytes(key, live));
+        key->group->own_keys++;
+    } else {
+        key->group->own_keys += seems_restored(key, live);
     }
     key->room->pending--;
     free(key);
@@ -207,7 +233,7 @@ static bool look_up(const struct addition *key, uint16_t bucket, struct torc_byt
         key->room->pending++;
     } else { /* for example, the key is too long for a batch */
         free(copy);
-        grow(key, (int64_t)key->bytes);
+        grow(key, (int64_t)key->bytes, 0);
     }
     return !key->room->has_failed_look;
 }
@@ -234,6 +260,7 @@ static bool add_key(void *context, const struct stored_key *stored)
         .group = &room->group[target->group],
         .version = stored->version,
         .elements = stored->elements,
+        .is_string = stored->type == TORC_TYPE_STRING,
         .key_bytes = (uint32_t)stored->key.bytes};
     uint32_t name;
     if (!stored_key_charge(stored, room->is_fine, &key.bytes))
@@ -242,7 +269,7 @@ static bool add_key(void *context, const struct stored_key *stored)
                               key.key_bytes, NULL, &name) == 0)
         key.partition = partition_of(room, key.group, (uint16_t)name);
     if (!room->looks_up || !target->exists)
-        grow(&key, (int64_t)key.bytes);
+        grow_by_key(&key, 0);
     else if (frozen_has_items(buckets->client, target->id))
         return look_up(&key, target->id, stored->key);
     return true; /* nobody can tell what the key of a service replaces */
@@ -251,9 +278,10 @@ static bool add_key(void *context, const struct stored_key *stored)
 static bool add_keys(struct room *room, struct backup_reader *reader)
 {
     for (struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
-        group->growth = group->unplaced = 0;
+        memset(group->growth, 0, sizeof group->growth);
+        memset(group->unplaced, 0, sizeof group->unplaced);
         for (uint32_t p = 0; p < group->class.partitions; p++)
-            room->partition[group->class.first + p].growth = 0;
+            memset(room->partition[group->class.first + p].growth, 0, sizeof group->growth);
     }
     const bool fine = backup_each_key(reader, add_key, room);
     await_calls(room);
@@ -275,13 +303,15 @@ static uint64_t quota_of(const struct group *group)
     return group->usage.quota > shares ? group->usage.quota : shares;
 }
 
-/* Keys that return may take all the room that they once had. A second copy of them must leave a
+/* Keys that return may take all the room that they once had. A second copy of them should leave a
  * tenth of the memory to the programs, or half of what is free if that is less. */
-static int64_t available(const struct room *room, uint64_t quota, uint64_t used)
+static int64_t available(
+    const struct room *room, enum outlook outlook, uint64_t quota, uint64_t used)
 {
     const uint64_t unused = rest(quota, used);
     const uint64_t spared = quota / SPARED_SHARE < unused / 2 ? quota / SPARED_SHARE : unused / 2;
-    return (int64_t)(room->buckets->job->options.into != NULL ? unused - spared : unused);
+    const bool spares = room->buckets->job->options.into != NULL && outlook == EXPECTED;
+    return (int64_t)(spares ? unused - spared : unused);
 }
 
 /* The memory that new groups take from group 0. The leader refuses more than is free, unless it can
@@ -300,16 +330,18 @@ static int64_t cost_of_new_groups(const struct room *room)
 }
 
 /* Returns the demand on the whole group, unless that is met and the one on a partition is not. */
-static struct demand demand_on(const struct room *room, const struct group *group)
+static struct demand demand_on(
+    const struct room *room, const struct group *group, enum outlook outlook)
 {
     const int64_t taken = group->class.number == 0 ? cost_of_new_groups(room) : 0;
     const struct demand whole = {.group = group,
-        .needed = group->growth + taken,
-        .available = available(room, quota_of(group), group->usage.bytes)};
+        .needed = group->growth[outlook] + taken,
+        .available = available(room, outlook, quota_of(group), group->usage.bytes)};
     if (whole.needed > whole.available || !has_fixed_shares(group))
         return whole;
 
-    /* The partitions that no node has listed count as equally full, and lost ones as empty. */
+    /* The partitions that no node has listed count as equally full, and lost ones as empty.
+     * At best, one of them has all their free memory. */
     const struct partition *partition = &room->partition[group->class.first];
     uint64_t unlisted = 0, used = group->usage.bytes, quota = quota_of(group);
     for (uint32_t p = 0; p < group->class.partitions; p++) {
@@ -319,14 +351,19 @@ static struct demand demand_on(const struct room *room, const struct group *grou
     }
     if (room->buckets->job->options.lost != NULL)
         used = 0;
-    const int64_t of_unlisted =
-        unlisted != 0 ? available(room, quota / unlisted, used / unlisted) : 0;
+    int64_t of_unlisted = 0;
+    if (unlisted != 0) {
+        const uint64_t share = quota / unlisted;
+        of_unlisted = available(room, outlook, share,
+            outlook == EXPECTED ? used / unlisted : rest(used, quota - share));
+    }
     for (uint32_t p = 0; p < group->class.partitions; p++) {
         const struct demand own = {.group = group,
             .is_of_partition = true,
-            .needed = partition[p].growth + (group->unplaced + taken) / group->class.partitions,
+            .needed = partition[p].growth[outlook] +
+                      (group->unplaced[outlook] + taken) / group->class.partitions,
             .available = partition[p].quota != 0
-                             ? available(room, partition[p].quota, partition[p].used)
+                             ? available(room, outlook, partition[p].quota, partition[p].used)
                              : of_unlisted};
         if (own.needed > own.available)
             return own;
@@ -336,18 +373,18 @@ static struct demand demand_on(const struct room *room, const struct group *grou
 
 static bool has_other_keys(const struct group *group)
 {
-    return group != NULL && group->name != NULL && group->usage.keys > group->replaced;
+    return group != NULL && group->name != NULL && group->usage.keys > group->own_keys;
 }
 
 /* Returns a demand that cannot be met, if possible one that other keys would pay for. Its group is
  * NULL if the restore fits. */
-static struct demand find_shortage(const struct room *room)
+static struct demand find_shortage(const struct room *room, enum outlook outlook)
 {
     struct demand shortage = {0};
     for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
         if (group->name == NULL || group->usage.quota == 0) /* a service may report no usage */
             continue;
-        const struct demand demand = demand_on(room, group);
+        const struct demand demand = demand_on(room, group, outlook);
         if (demand.needed > demand.available && !has_other_keys(shortage.group))
             shortage = demand;
     }
@@ -355,7 +392,7 @@ static struct demand find_shortage(const struct room *room)
 }
 
 /* False if the restore is refused. */
-static bool report_shortage(const struct room *room, const struct demand *shortage)
+static bool report_shortage(const struct room *room, const struct demand *shortage, bool refuses)
 {
     struct backup_job *job = room->buckets->job;
     const bool is_small = shortage->needed < 10 << 20;
@@ -366,14 +403,14 @@ static bool report_shortage(const struct room *room, const struct demand *shorta
         "%sbucket %s needs about %.1f %s, but only %.1f %s are available",
         shortage->is_of_partition ? "a partition of " : "", shortage->group->name,
         (double)shortage->needed / unit, unit_name, (double)shortage->available / unit, unit_name);
-    if (has_other_keys(shortage->group))
+    if (refuses)
         return BACKUP_FAIL(job, TORC_EREFUSED,
             "the restore does not fit: %s, so %s. Nothing was changed: restore less with --bucket "
-            "or --prefix, add memory, or use another cluster",
+            "or --prefix, add memory, or use another cluster. --force accepts the risk",
             figures,
             shortage->group->evicts ? "other keys would be evicted"
                                     : "writes of other keys would be refused");
-    BACKUP_WARN(job, "the restore will probably not fit: %s", figures);
+    BACKUP_WARN(job, "the restore may not fit: %s", figures);
     return true;
 }
 
@@ -396,6 +433,11 @@ static void find_groups(struct room *room)
     }
 }
 
+static bool is_forced(const struct backup_job *job)
+{
+    return (job->options.flags & TORC_RESTORE_FORCE) != 0;
+}
+
 static bool check(struct room *room, struct backup_reader *reader)
 {
     const struct restore_buckets *buckets = room->buckets;
@@ -414,7 +456,7 @@ static bool check(struct room *room, struct backup_reader *reader)
     if (!add_keys(room, reader))
         return false;
     room->looks_up = (options->overwrite || selection_spares_keys(options)) &&
-                     has_other_keys(find_shortage(room).group);
+                     has_other_keys(find_shortage(room, EXPECTED).group);
     if (room->looks_up && !add_keys(room, reader))
         return false;
 
@@ -422,16 +464,21 @@ static bool check(struct room *room, struct backup_reader *reader)
     struct demand shortage;
     for (;; client_pause(buckets->client, ASK_AGAIN_NS, until_ns)) {
         (void)read_usage(room); /* else the earlier figures count */
-        shortage = find_shortage(room);
+        shortage = find_shortage(room, EXPECTED);
         if (!has_other_keys(shortage.group) || client_now_ns() >= until_ns)
             break;
     }
     buckets->report->fits = shortage.group == NULL;
-    return shortage.group == NULL || report_shortage(room, &shortage);
+    const struct demand certain = find_shortage(room, AT_BEST);
+    if (has_other_keys(certain.group) && !is_forced(buckets->job))
+        return report_shortage(room, &certain, true);
+    return shortage.group == NULL || report_shortage(room, &shortage, false);
 }
 
 bool restore_check_room(const struct restore_buckets *buckets, struct backup_reader *reader)
 {
+    if (is_forced(buckets->job) && !restore_is_dry(buckets->job))
+        return true;
     struct room *room = calloc(1, sizeof *room);
     if (room == NULL)
         return BACKUP_NO_MEMORY(buckets->job);

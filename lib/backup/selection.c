@@ -63,7 +63,8 @@ const char *selection_fault(const struct torc_backup_options *options)
 {
     const bool has_lost = options->lost != NULL;
     struct lost_partitions lost;
-    if (options->flags > (TORC_RESTORE_SELECTED | TORC_RESTORE_MISSING | TORC_RESTORE_DRY_RUN))
+    if (options->flags >
+        (TORC_RESTORE_SELECTED | TORC_RESTORE_MISSING | TORC_RESTORE_DRY_RUN | TORC_RESTORE_FORCE))
         return "this release does not know one of the flags";
     if (options->overwrite + has_lost + ((options->flags & TORC_RESTORE_MISSING) != 0) > 1)
         return "--overwrite, --missing and --lost each say which keys are replaced: choose one";

@@ -532,7 +532,7 @@ static void a_copy_that_does_not_fit_changes_nothing(void **state)
 {
     (void)state;
     put_many("a:", 0, 100, thousandth());
-    put_many("b:", 0, 380, thousandth());
+    put_many("b:", 0, 420, thousandth());
     back_up();
     REFUSED("would be refused", .into = "before", .flags = TORC_RESTORE_DRY_RUN);
     REFUSED("would be refused", .into = "before");
@@ -581,6 +581,56 @@ static void a_restore_evicts_no_other_key(void **state)
     put_many("{a}", 0, 25, 0); /* fails if a key is missing */
 }
 
+static void a_copy_that_barely_fits_gets_a_warning(void **state)
+{
+    (void)state;
+    put_many("a:", 0, 30, 1000);
+    back_up();
+    create_bucket((struct torc_bucket_info){.name = "before", .partitions = 1, .memory = 100000});
+    put_many("b:", 0, 58, 1000);
+    RESTORE(.into = "before", PREFIX("a:"));
+    assert_true(report.keys == 30 && !report.fits && strstr(job.warning, "may not fit") != NULL);
+}
+
+/* The map was written in no order, so its pages take more memory than those of a restored one. */
+static void a_restore_that_fits_is_not_refused_for_an_estimate(void **state)
+{
+    (void)state;
+    static const char value[100];
+    char key[32];
+    unsigned keys = 0;
+    create_bucket((struct torc_bucket_info){.name = "full", .partitions = 1, .memory = 300000});
+    for (unsigned i = 0; i < 2000; i++)
+        MUST("map", TORC_DO_SET, .type = TORC_TYPE_MAP, .name = {&i, sizeof i},
+            .value = {value, sizeof value});
+    back_up();
+    do
+        snprintf(key, sizeof key, "other%u", keys++);
+    while (ACT(key, TORC_DO_PUT, .value = {value, sizeof value}).status == TORC_STATUS_OK);
+    MUST("map", TORC_DO_DELETE);
+    world_run(world, 500 * MS);
+    put_many("new", 0, 2, sizeof value);
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    assert_true(length("map") == 2000 && !report.fits);
+}
+
+/* The cache is too small for the backup, but has no other keys at first. */
+static void a_repeated_or_forced_restore_is_not_refused(void **state)
+{
+    (void)state;
+    put_many("a:", 0, 150, 1000);
+    back_up();
+    create_bucket((struct torc_bucket_info){
+        .name = "cache", .partitions = 1, .memory = 100000, .eviction = TORC_EVICTION_BY_AGE});
+    RESTORE(.into = "cache", PREFIX("a:1"));
+    world_run(world, 1200 * MS);
+    RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING);
+    put_many("other", 0, 1, 1000);
+    REFUSED("--force", .into = "cache", .flags = TORC_RESTORE_MISSING);
+    RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
+    assert_int_not_equal(report.keys, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 TEST_GROUP(selective_restore)
@@ -606,6 +656,9 @@ TEST_GROUP(selective_restore)
         TEST(a_copy_that_does_not_fit_changes_nothing),
         TEST(only_what_a_restore_adds_must_fit),
         TEST(a_restore_evicts_no_other_key),
+        TEST(a_copy_that_barely_fits_gets_a_warning),
+        TEST(a_restore_that_fits_is_not_refused_for_an_estimate),
+        TEST(a_repeated_or_forced_restore_is_not_refused),
     };
     return GROUP_RUN(tests);
 }

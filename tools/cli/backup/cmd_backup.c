@@ -376,6 +376,7 @@ CLI_TAKE(take_no_pause, chosen.no_pause = true)
 CLI_TAKE(take_overwrite, cli->overwrite = true)
 CLI_TAKE(take_missing, cli_job(cli)->options.flags |= TORC_RESTORE_MISSING)
 CLI_TAKE(take_dry_run, cli_job(cli)->options.flags |= TORC_RESTORE_DRY_RUN)
+CLI_TAKE(take_force, cli_job(cli)->options.flags |= TORC_RESTORE_FORCE)
 
 static const char *set_once(const char **option, const char *value)
 {
@@ -488,6 +489,7 @@ static const struct cli_row restore_rows[] = {
     {"--into", "NAME", "put the keys of one bucket into this other one, which is created if needed",
         0, take_into},
     {"--dry-run", NULL, "change nothing, and say what would change", 0, take_dry_run},
+    {"--force", NULL, "go on even if the keys do not seem to fit beside the others", 0, take_force},
     {"--threads", "N", "number of threads that write to the cluster (1)", 0, take_threads}, {0}};
 
 static const struct cli_item exits[] = {{"0", "done"},
