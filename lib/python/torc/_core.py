@@ -38,6 +38,7 @@ class Pending(Generic[T]):
         self._submitted = self._begun = time.monotonic()
         self._deadline = -math.inf  # of a call on keys
         self._is_cancelled = False
+        self._codes: list[int] = []  # see _hand_over
         self._restart: Callable[[Any, int], int] | None = None  # of a call on a single key
         self._is_write = False
         self._is_owed = False  # a write for which the program has not waited
@@ -50,6 +51,18 @@ class Pending(Generic[T]):
         self.done, self._restart = True, None
         if self._on_done is not None:
             self._on_done()
+
+    def _hand_over(self, function: Callable[..., int], *arguments: object) -> int:
+        """Calls the function of libtorc that starts this call, and notes its code.
+
+        A signal handler could raise between a call and an assignment, but it cannot run within `extend`.
+        """
+        self._codes.clear()
+        self._codes.extend(itertools.starmap(function, [arguments]))
+        return self._codes[0]
+
+    def _is_handed_over(self) -> bool:
+        return self._codes == [0]
 
     def _remaining_ns(self) -> int:
         return max(1, math.ceil((self._deadline - time.monotonic()) * 1e9))
@@ -117,18 +130,21 @@ class Callback:
     The function's owner has then missed an entry or an event, and is closed.
     """
 
-    def __init__(self, core: "Core", function: Callable[..., None], owner: Resource | None = None) -> None:
-        self.core, self.function, self.owner = core, function, owner
+    def __init__(self, core: "Core", function: Callable[..., None], owner: Resource | None = None,
+                 on_failure: Callable[..., None] | None = None) -> None:
+        self.core, self.function, self.owner, self.on_failure = core, function, owner, on_failure
 
     def __call__(self, *arguments: int) -> bool:
         try:
             self.function(*arguments)
         except BaseException as error:
-            self.fail(error)
+            self.fail(error, arguments)
         return True
 
-    def fail(self, error: BaseException) -> None:
+    def fail(self, error: BaseException, arguments: tuple[int, ...]) -> None:
         self.core.raised.append(error)
+        if self.on_failure is not None:
+            self.on_failure(*arguments)
         if self.owner is not None:
             self.owner.close()
 
@@ -143,7 +159,8 @@ def catching_signals() -> Iterator[None]:
 
     def hook(lost: Any) -> None:
         if lost.exc_traceback and lost.exc_traceback.tb_frame.f_code is Callback.__call__.__code__:
-            lost.exc_traceback.tb_frame.f_locals["self"].fail(lost.exc_value)
+            names = lost.exc_traceback.tb_frame.f_locals
+            names["self"].fail(lost.exc_value, names["arguments"])
         else:
             former(lost)
 
@@ -166,13 +183,13 @@ class Core:
         self.raised: list[BaseException] = []
         self.failures: dict[Pending[Any], Error] = {}  # of owed writes
         self.order = Order()
-        self._answered = -math.inf  # when a call on keys last ended before its deadline
+        self.answered = -math.inf  # when a call on keys last ended before its deadline
         self._attended = time.monotonic()  # when the client last polled or waited
         self.in_callback = False
         self.callbacks = 0  # that have run
         self._lock = threading.RLock()
         self._contexts = itertools.count(1)
-        self._on_result = abi.OnResult(Callback(self, self._finish))
+        self._on_result = abi.OnResult(Callback(self, self._finish, on_failure=self._miss))
         error = c.create_string_buffer(512)
         if self.lib.torc_client_create(abi.name(seeds), options, self.handle, error, len(error)) != 0:
             raise Error(error.value.decode(errors="replace"))
@@ -272,7 +289,7 @@ class Core:
 
     def deadline(self, begun: float) -> float:
         """Waiting in a queue counts towards a call's timeout only while the calls before it get no answers."""
-        return max(begun, self._answered) + self.timeout
+        return max(begun, self.answered) + self.timeout
 
     def new_call(self, decode: Callable[[int], T], owner: Resource | None = None, *,
                  reads: Collection[bytes] = (), writes: Collection[bytes] = ()) -> Pending[T]:
@@ -281,9 +298,14 @@ class Core:
         return call
 
     def start(self, call: Pending[Any], start: Callable[[Any, int], int]) -> int:
-        code = start(self._on_result, call._context)
-        if code == 0:
-            self.calls[call._context] = call
+        try:
+            code = start(self._on_result, call._context)
+            if code == 0:
+                self.calls[call._context] = call
+        except BaseException:
+            if call._is_handed_over():
+                self.calls[call._context] = call
+            raise
         return code
 
     def enqueue(self, call: Pending[T], start: Callable[[Any, int], int]) -> Pending[T]:
@@ -322,6 +344,16 @@ class Core:
             self.order.hold(self, call, lambda: start(call._remaining_ns(), self._on_result, call._context))
         return call
 
+    def cancel_if_interrupted(self, call: Pending[Any], work: Callable[[], object]) -> None:
+        """Runs `work`, which submits the call and may wait for it. A signal handler can raise anywhere in there."""
+        try:
+            work()
+        except BaseException as error:
+            if error is not call._error:
+                call._is_owed = False
+                self.order.cancel(self, call)
+            raise
+
     def await_cancelled(self, key: bytes) -> None:
         """Waits until no cancelled write can change the key any more."""
         def end(_timeout_ns: int, _callback: object, context: int) -> int:
@@ -336,7 +368,7 @@ class Core:
         if call is None:
             return
         if (now := time.monotonic()) < call._deadline:
-            self._answered = now
+            self.answered = now
         try:
             call._value = call._decode(address)
             if call._is_write:
@@ -348,6 +380,11 @@ class Core:
             if isinstance(error, UnknownOutcome) and call._restart and not call._is_given_up:
                 self._keep_for_settling(call, context, error)
             self.fail(call, error)
+
+    def _miss(self, context: int, _address: int) -> None:
+        """An exception has interrupted `_finish`. libtorc does not call again, so nothing may wait for that."""
+        if call := self.calls.pop(context, None):
+            self.fail(call, UnknownOutcome("an exception has interrupted the delivery of the result", "STOPPED"))
 
     def fail(self, call: Pending[Any], error: Exception) -> None:
         if call._is_owed and not isinstance(error, Conflict) and len(self.failures) < FAILURES_KEPT:
@@ -376,6 +413,7 @@ class Core:
             sequel = self.calls[context] = Pending(self, call._decode, None)
             sequel._restart, sequel._is_write, sequel._is_given_up = call._restart, True, True
             sequel._context, sequel._keys, sequel._begun = context, call._keys, call._begun
+            sequel._codes = call._codes
             error._settle = sequel._settle
             self.order.put_first(sequel)
 

@@ -6,14 +6,16 @@ write until its timeout, so later calls on its keys are held back here until it 
 
 If it ends as unknown, a copy may still be on its way, and its keys are *in doubt*. libtorc lets no such copy follow a
 later write (rule S6), but one could follow a read. So a read of such a key first sends a *fence*: a compare-and-set
-that cannot succeed.
+that cannot succeed. If many keys are in doubt, the oldest ones get their fence without a read, to free their memory.
 """
 from __future__ import annotations
 
+import contextlib
+import itertools
 import math
 import os
 import time
-from collections import Counter
+from collections import Counter, OrderedDict
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -24,6 +26,8 @@ if TYPE_CHECKING:
     from ._core import Core, Pending
 
 NO_VERSION = 2**64 - 1  # which no key ever has
+DOUBTS_KEPT = 256  # keys
+SWEEP_FENCES = 32  # in flight at a time, for the keys beyond those
 # Refusals of a fence that come from an entry of the log, or that the cancelled write would meet as well.
 FINAL = ("MISMATCH", "FULL", "WRONG_TYPE", "FORBIDDEN", "NO_SERVICE")
 
@@ -33,14 +37,33 @@ class Held(NamedTuple):
     fences: dict[bytes, Pending[None]]
 
 
+def send_fence(core: Core, key: bytes, timeout_ns: int) -> Pending[None] | None:
+    """Returns None if libtorc's queue is full."""
+    def decode(address: int) -> None:
+        result = abi.torc_called.from_address(address).result
+        if result.outcome != abi.TORC_REFUSED or core.status_name(result.status) not in FINAL:
+            core.expect_done(result)
+
+    fence = core.new_call(decode, writes=[key])
+    request = abi.torc_call(operation=abi.TORC_OPERATION_CAS, bucket=core.bucket, key=key, key_bytes=len(key),
+                            argument=NO_VERSION, timeout_ns=timeout_ns)
+    code = core.start(fence, lambda *ending: core.lib.torc_client_call(core.handle, request, *ending))
+    if code == -abi.TORC_EAGAIN:
+        return None
+    core.check(code)
+    return fence
+
+
 class Order:
     """The cancelled writes of one client, and the calls that wait for them."""
 
     def __init__(self) -> None:
         self._earlier: dict[int, Pending[Any]] = {}  # writes that libtorc is still sending, by their context
         self._busy: Counter[bytes] = Counter()  # their keys
-        self._in_doubt: dict[bytes, float] = {}  # since when
+        self._in_doubt: OrderedDict[bytes, float] = OrderedDict()  # since when
         self._held: dict[Pending[Any], Held] = {}
+        self._sweep: list[Pending[None]] = []  # the last fences that no read has asked for
+        self._swept = -math.inf  # when they were sent
 
     def keys(self, prefix: bytes) -> set[bytes]:
         """Returns the keys with that prefix whose reads have to wait."""
@@ -59,8 +82,9 @@ class Order:
             self._busy.update(write._keys)
 
     def cancel(self, core: Core, call: Pending[Any]) -> None:
-        if call in self._held:
-            self._refuse(core, call, Refused("the call was cancelled before it was sent", "STOPPED"))
+        if not call._is_handed_over():
+            if call._is_write or call in self._held:
+                self._refuse(core, call, Refused("the call was cancelled before it was sent", "STOPPED"))
         elif call._is_write and not call._is_cancelled:
             call._is_cancelled = True
             self.put_first(call)
@@ -80,6 +104,8 @@ class Order:
 
     def step(self, core: Core) -> int:
         """Call it after each poll. Returns how many held calls have ended."""
+        if len(self._in_doubt) > DOUBTS_KEPT:
+            self._fence_oldest(core)
         if not self._earlier and not self._held:
             return 0
         process = os.getpid()
@@ -109,12 +135,15 @@ class Order:
         del self._earlier[write._context]
 
     def _refuse(self, core: Core, call: Pending[Any], error: Exception) -> None:
-        del self._held[call]
+        self._held.pop(call, None)
         if core.calls.pop(call._context, None):
             core.fail(call, error)
 
     def _advance(self, core: Core, call: Pending[Any]) -> None:
         """Starts a held call if its turn has come, or refuses it if its time is over."""
+        if call._is_handed_over():  # an exception came right after its start
+            del self._held[call]
+            return
         held = self._held[call]
         if call._gets_more_time and call._restart:
             call._gets_more_time, call._deadline = False, time.monotonic() + core.timeout
@@ -136,21 +165,23 @@ class Order:
 
     def _fence(self, core: Core, read: Pending[Any]) -> bool:
         """Sends the fences that a held read still needs. True if all have been answered."""
-        def decode(address: int) -> None:
-            result = abi.torc_called.from_address(address).result
-            if result.outcome != abi.TORC_REFUSED or core.status_name(result.status) not in FINAL:
-                core.expect_done(result)
-
         fences = self._held[read].fences
         for key in read._keys:
-            if key not in self._in_doubt or key in fences:
-                continue
-            fence = core.new_call(decode, writes=[key])
-            request = abi.torc_call(operation=abi.TORC_OPERATION_CAS, bucket=core.bucket, key=key, key_bytes=len(key),
-                                    argument=NO_VERSION, timeout_ns=read._remaining_ns())
-            code = core.start(fence, lambda *ending: core.lib.torc_client_call(core.handle, request, *ending))
-            if code == -abi.TORC_EAGAIN:
-                return False
-            core.check(code)
-            fences[key] = fence
+            if key in self._in_doubt and key not in fences:
+                if (fence := send_fence(core, key, read._remaining_ns())) is None:
+                    return False
+                fences[key] = fence
         return all(fence.done for fence in fences.values())
+
+    def _fence_oldest(self, core: Core) -> None:
+        """Sends at most one batch for each answer to the program's own calls, so an outage causes no more traffic."""
+        process = os.getpid()
+        is_sweeping = any(fence._context in core.calls and fence._process == process for fence in self._sweep)
+        if is_sweeping or core.answered <= self._swept:
+            return
+        self._sweep, self._swept = [], time.monotonic()
+        for key in list(itertools.islice(self._in_doubt, SWEEP_FENCES)):
+            self._in_doubt.move_to_end(key)  # its partition may stay unavailable
+            with contextlib.suppress(Refused, ValueError, MemoryError):
+                if fence := send_fence(core, key, core.timeout_ns):
+                    self._sweep.append(fence)

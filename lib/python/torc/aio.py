@@ -215,7 +215,7 @@ class Client:
                     argument: int = 0, ttl: Duration | None = None) -> T:
         driver = self._driver
         return await driver.call(
-            lambda begun: _submit(driver.core, operation, pick, key, value, argument, ttl, begun=begun))
+            lambda begun: _submit(driver.core, operation, pick, key, value, argument, ttl, waits=False, begun=begun))
 
     async def get(self, key: Data) -> bytes | None:
         return (await self.get_item(key)).value

@@ -63,6 +63,7 @@ def _create_core(seeds: str | None, timeout: Duration | None, keys: str | os.Pat
 def _submit(core: Core, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
             argument: int = 0, ttl: Duration | None = None, waits: bool = True,
             begun: float | None = None) -> Pending[T]:
+    """With `waits`, it returns only once the call has ended."""
     key, value = abi.encode(key), abi.encode(value)
     call = abi.torc_call(operation=operation, bucket=core.bucket, key=key, key_bytes=len(key), value=value or None,
                          value_bytes=len(value), argument=argument, expiry=abi.expiry(ttl))
@@ -74,14 +75,20 @@ def _submit(core: Core, operation: int, pick: Callable[[abi.torc_called], T], ke
 
     def start(timeout_ns: int, callback: object, context: int) -> int:
         call.timeout_ns = timeout_ns
-        return int(core.lib.torc_client_call(core.handle, call, callback, context))
+        return pending._hand_over(core.lib.torc_client_call, core.handle, call, callback, context)
+
+    def work() -> None:
+        core.submit_in_order(pending, start, begun)
+        if waits:
+            pending.wait()
 
     with core.use(waits):
         is_write = operation < abi.TORC_OPERATION_GET
         pending = core.new_call(decode, writes=[key]) if is_write else core.new_call(decode, reads=[key])
         pending._restart = lambda *ending: start(core.timeout_ns, *ending)
         pending._is_owed = is_write
-        return core.submit_in_order(pending, start, begun)
+        core.cancel_if_interrupted(pending, work)
+        return pending
 
 
 def _scan(core: Core, prefix: Data) -> Iterator[Callable[[float | None], Pending[list[bytes]]]]:

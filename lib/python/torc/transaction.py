@@ -104,7 +104,7 @@ class Transaction(Resource):
 
         def start(callback: object, context: int) -> int:
             handle, self._handle = self._handle, c.c_void_p()
-            code: int = core.lib.torc_client_tx_commit(handle, core.timeout_ns, callback, context)
+            code = call._hand_over(core.lib.torc_client_tx_commit, handle, core.timeout_ns, callback, context)
             if -code in (abi.TORC_EAGAIN, abi.TORC_EINUSE):  # only then has it not been freed
                 self._handle = handle
                 return -abi.TORC_EAGAIN
@@ -117,4 +117,5 @@ class Transaction(Resource):
         with self._use(waits=True), contextlib.closing(self):
             for key in self._written:
                 core.await_cancelled(key)
-            core.enqueue(core.new_call(decode, writes=self._written), start).wait()
+            call = core.new_call(decode, writes=self._written)
+            core.cancel_if_interrupted(call, lambda: core.enqueue(call, start).wait())
