@@ -194,6 +194,25 @@ def a_member_keeps_its_directory(second: Server) -> None:
         assert time.monotonic() < end, "it would found a second cluster beside the first"
 
 
+def a_reinstalled_server_starts_no_second_cluster(second: Server) -> None:
+    """It has a new key, and then also a file that lists no other member."""
+    def is_refused(verb: str, address: str, why: str) -> None:
+        end = time.monotonic() + PATIENCE_S  # a busy machine may keep the members silent for a while
+        while torc("server", verb, address, "--config", second.config, "--dry-run", status=None):
+            assert time.monotonic() < end, f"{verb} would start a second cluster"
+        before = second.files()
+        said = second.command(verb, address, status=1)
+        assert why in said and "torc server join" in said and second.files() == before, said
+
+    second.keys.unlink()
+    torc("key", "new", "--protect", "sign", second.keys)
+    is_refused("found", "127.0.1.9", "another key")
+    second.write(PACKAGED)
+    is_refused("found", second.address, "still sends")
+    second.start("127.0.0.1")
+    is_refused("listen", second.address, "still sends")
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="torc-join-") as top:
         first, second, third, fourth = (Server(Path(top), i, FIRST if i == 1 else PACKAGED) for i in (1, 2, 3, 4))
@@ -205,6 +224,7 @@ def main() -> None:
             a_witness_joins(first, third)
             a_staged_member_gets_no_data(first, fourth)
             a_member_keeps_its_directory(second)
+            a_reinstalled_server_starts_no_second_cluster(second)
         finally:
             for server in fourth, third, second, first:
                 server.stop()

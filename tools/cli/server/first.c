@@ -8,10 +8,7 @@
  */
 #include <unistd.h>
 
-#include "drivers/config/config_seeds.h"
 #include "tools/cli/server/server.h"
-
-#define FORMER_PATIENCE_NS UINT64_C(1000000000) /* for members that are said to be lost */
 
 static bool moves(const struct server *server)
 {
@@ -95,23 +92,8 @@ bool server_listen(struct server *server)
         return SERVER_FAIL(server, CLI_NO,
             "the node has to restart, and its data is only in memory: first run torc bucket change "
             "default --durability disk");
-    return serve(server);
-}
-
-/* Asks the members of the saved file, since a second cluster beside them would split the data. */
-static bool former_members_are_gone(struct server *server)
-{
-    const struct host_config *file = &server->before;
-    char seeds[HOST_SEEDS_BYTES] = "";
-    if (server->own.is_running && file->members == 1)
-        return true;
-    host_config_member_seeds(file, seeds);
-    struct torc_client *client = own_node_connect(seeds, server->options.keys, FORMER_PATIENCE_NS);
-    const bool is_gone = client == NULL;
-    torc_client_close(client);
-    return is_gone || SERVER_FAIL(server, CLI_NO,
-                          "a cluster still answers at the members of %s: use torc server join",
-                          server->options.config);
+    const bool becomes_reachable = own->members <= 1 && (!own->is_running || moves(server));
+    return (!becomes_reachable || former_cluster_is_silent(server)) && serve(server);
 }
 
 /* Lets the node begin alone. Settings that followed from the list of members keep their values. */
@@ -144,6 +126,6 @@ bool server_found(struct server *server)
         return serve(server);
     edit_to_begin_alone(server);
     return node_file_check(server) && own_node_check_unused(server) &&
-           former_members_are_gone(server) && own_node_discard(server) &&
-           node_file_write_keys(server) && serve(server);
+           former_members_are_gone(server) && former_cluster_is_silent(server) &&
+           own_node_discard(server) && node_file_write_keys(server) && serve(server);
 }

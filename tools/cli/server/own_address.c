@@ -28,13 +28,12 @@ void own_address_set(struct server_entry *entry, struct torc_addr address)
 enum socket_end { OWN_END, OTHER_END };
 
 /* Returns a UDP socket that has the address at that end, or a negative errno. */
-static int socket_with(struct torc_addr address, enum socket_end end)
+static int socket_at(const char *host, uint16_t port_number, enum socket_end end)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICHOST};
-    char host[ENDPOINT_NAME_BYTES], port[8];
+    char port[8];
     struct addrinfo *at;
-    host_of(address, host);
-    snprintf(port, sizeof port, "%u", address.port);
+    snprintf(port, sizeof port, "%u", port_number);
     if (getaddrinfo(host, port, &hints, &at) != 0)
         return -EADDRNOTAVAIL;
     const int fd = socket(at->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -47,6 +46,13 @@ static int socket_with(struct torc_addr address, enum socket_end end)
     return result;
 }
 
+static int socket_with(struct torc_addr address, enum socket_end end)
+{
+    char host[ENDPOINT_NAME_BYTES];
+    host_of(address, host);
+    return socket_at(host, address.port, end);
+}
+
 /* Returns 0 or an errno. A forwarded address, or that of a card under DPDK, cannot be checked. */
 static int try_to_listen(const struct server *server, struct torc_addr address)
 {
@@ -54,6 +60,21 @@ static int try_to_listen(const struct server *server, struct torc_addr address)
         return 0;
     const int fd = socket_with(address, OWN_END);
     return fd >= 0 ? close(fd) : -fd;
+}
+
+int own_address_open(const struct server *server)
+{
+    const struct endpoint *bound = &server->before.bind;
+    struct torc_addr address = server->self.member.address;
+    if (host_binds(&server->before)) {
+        address.ip = bound->address.ip;
+        address.port = bound->address.port != 0 ? bound->address.port : address.port;
+        address_book_add(address, &bound->ipv6);
+    }
+    char host[ENDPOINT_NAME_BYTES];
+    host_of(bound->is_any ? server->self.member.address : address, host);
+    const char *any = strchr(host, ':') != NULL ? "::" : "0.0.0.0";
+    return socket_at(bound->is_any ? any : host, address.port, OWN_END);
 }
 
 bool own_address_take(struct server *server, const char *text)

@@ -52,7 +52,8 @@ static bool is_locked(const struct server *server)
 
 /* ---- a running node ---- */
 
-struct torc_client *own_node_connect(const char *seeds, const char *keys, uint64_t timeout_ns)
+/* Returns a client that has a ring from those seeds, or NULL. It prints nothing. */
+static struct torc_client *connect_to(const char *seeds, const char *keys, uint64_t timeout_ns)
 {
     const struct torc_client_options options = {.keys = keys};
     struct torc_client *client = NULL;
@@ -70,7 +71,7 @@ bool own_node_ask(struct server *server, struct torc_addr address, uint64_t time
 {
     const char *keys = access(server->keys_path, F_OK) == 0 ? server->keys_path : "";
     const uint32_t id = server->self.member.id;
-    struct torc_client *client = own_node_connect(address_text(address).text, keys, timeout_ns);
+    struct torc_client *client = connect_to(address_text(address).text, keys, timeout_ns);
     struct torc_account account;
     int code = 0;
     json_t *status = client != NULL ? status_ask_node(client, id, timeout_ns, &code) : NULL;

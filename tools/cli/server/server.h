@@ -6,6 +6,7 @@
  *   first.c       listen and found     own_node.c     what the node here holds; its data_dir
  *   join.c        join                 own_address.c  chooses and checks the node's address
  *   follow.c      waits for the copy   systemd.c      stops and starts torcd
+ *   former.c      looks for a cluster that this server has belonged to
  *
  * Each command first checks all that it can, and makes the new file in memory. Only then does it
  * change anything. It keeps no record of its steps: a repeated command finds out what is left to do
@@ -88,6 +89,13 @@ bool server_follow(struct server *server, struct torc_client *client);
 #define SERVER_POLL_NS  UINT64_C(200000000)
 #define SERVER_START_NS UINT64_C(60000000000) /* for a node that was started to be up */
 
+/* ---- former.c ---- */
+
+/* Checks that no member of the file answers, not even with a refusal. */
+bool former_members_are_gone(struct server *server);
+/* Checks for a few seconds that no cluster sends to the address of `self`. */
+bool former_cluster_is_silent(struct server *server);
+
 /* ---- node_file.c ---- */
 
 /* Sets `before`, `file`, `self` and `keys_path`. */
@@ -117,13 +125,13 @@ bool own_address_take(struct server *server, const char *text);
 bool own_address_choose(struct server *server, struct torc_addr peer);
 /* Checks that a node can listen at the address of `self`. */
 bool own_address_check(struct server *server);
+/* Returns a UDP socket that gets the packets for `self`, or a negative errno. */
+int own_address_open(const struct server *server);
 
 /* ---- own_node.c ---- */
 
 /* Sets server->own. */
 bool own_node_look(struct server *server);
-/* Returns a client that has a ring from those seeds, or NULL. It prints nothing. */
-struct torc_client *own_node_connect(const char *seeds, const char *keys, uint64_t timeout_ns);
 /* Asks the node at an address with the node's own key file. False, silently: it has no ring. */
 bool own_node_ask(struct server *server, struct torc_addr address, uint64_t timeout_ns);
 /* Checks that the node has no users' data and no other members, and that it can be stopped. */
