@@ -9,7 +9,8 @@
  * an estimate never keeps a backup out of a new cluster, also if the restore is repeated.
  *
  * What strings need is known, but what collections need is not, nor how full each partition is. So
- * a restore is refused only if it does not fit at best. If it may not fit, it gets a warning.
+ * keys that return to their place are refused only if they do not fit at best, and get a warning if
+ * they may not fit. A second copy, or a restore that would evict, is refused in both cases.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -469,9 +470,11 @@ static bool check(struct room *room, struct backup_reader *reader)
             break;
     }
     buckets->report->fits = shortage.group == NULL;
-    const struct demand certain = find_shortage(room, AT_BEST);
-    if (has_other_keys(certain.group) && !is_forced(buckets->job))
-        return report_shortage(room, &certain, true);
+    const bool takes_no_risk =
+        options->into != NULL || (has_other_keys(shortage.group) && shortage.group->evicts);
+    const struct demand decisive = takes_no_risk ? shortage : find_shortage(room, AT_BEST);
+    if (has_other_keys(decisive.group) && !is_forced(buckets->job))
+        return report_shortage(room, &decisive, true);
     return shortage.group == NULL || report_shortage(room, &shortage, false);
 }
 

@@ -532,7 +532,7 @@ static void a_copy_that_does_not_fit_changes_nothing(void **state)
 {
     (void)state;
     put_many("a:", 0, 100, thousandth());
-    put_many("b:", 0, 420, thousandth());
+    put_many("b:", 0, 380, thousandth());
     back_up();
     REFUSED("would be refused", .into = "before", .flags = TORC_RESTORE_DRY_RUN);
     REFUSED("would be refused", .into = "before");
@@ -581,15 +581,16 @@ static void a_restore_evicts_no_other_key(void **state)
     put_many("{a}", 0, 25, 0); /* fails if a key is missing */
 }
 
-static void a_copy_that_barely_fits_gets_a_warning(void **state)
+static void a_copy_that_barely_fits_needs_force(void **state)
 {
     (void)state;
     put_many("a:", 0, 30, 1000);
     back_up();
     create_bucket((struct torc_bucket_info){.name = "before", .partitions = 1, .memory = 100000});
     put_many("b:", 0, 58, 1000);
-    RESTORE(.into = "before", PREFIX("a:"));
-    assert_true(report.keys == 30 && !report.fits && strstr(job.warning, "may not fit") != NULL);
+    REFUSED("--force", .into = "before", PREFIX("a:"));
+    RESTORE(.into = "before", PREFIX("a:"), .flags = TORC_RESTORE_FORCE);
+    assert_int_equal(report.keys, 30);
 }
 
 /* The map was written in no order, so its pages take more memory than those of a restored one. */
@@ -656,7 +657,7 @@ TEST_GROUP(selective_restore)
         TEST(a_copy_that_does_not_fit_changes_nothing),
         TEST(only_what_a_restore_adds_must_fit),
         TEST(a_restore_evicts_no_other_key),
-        TEST(a_copy_that_barely_fits_gets_a_warning),
+        TEST(a_copy_that_barely_fits_needs_force),
         TEST(a_restore_that_fits_is_not_refused_for_an_estimate),
         TEST(a_repeated_or_forced_restore_is_not_refused),
     };
