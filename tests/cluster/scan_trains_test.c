@@ -273,7 +273,7 @@ static void a_file_has_at_most_one_failed_attempt_at_a_partition(void **state)
     job.options.context = &blocks;
     const struct backup_reader reader = back_up();
     assert_true(blocks == 3 && reader.sections == 2);
-    assert_in_range(reader.numbers, 3, 4);
+    assert_in_range(reader.numbers - 1, 3, 4); /* one number is for the section of the members */
 }
 
 /* ---- requests by hand ---- */
