@@ -5,10 +5,15 @@
  * The state decides what follows from them (engine/cluster/state_policy.c), and each node copies
  * the result into m->config, where all of control reads it.
  *
+ * The report also has the member's own rack, which no other member's file can change.
+ *
  * Below level 6, the state cannot store a policy, so the leader uses its own file. For the two keys
  * on which acknowledged writes depend, it first compares that with what the others say in PRESENT.
  */
 #include "engine/control/peers/peers.h"
+
+/* A report has one fact for each key of the policy, and then one for the rack. */
+enum { FACT_OF_RACK = POLICY_KEYS, FILE_FACTS };
 
 /* ---- each member ---- */
 
@@ -59,13 +64,24 @@ uint64_t files_in_force(const struct membership *m, enum policy_key key)
     return in_force(m).value[key];
 }
 
+static uint16_t own_rack(const struct membership *m)
+{
+    return m->control->member[m->control->self].rack;
+}
+
+static bool is_recorded(const struct membership *m)
+{
+    const struct state_member *self = &m->state.member[own_slot(m)];
+    return state_file_says(self, &m->files.own) && (own_rack(m) == 0 || own_rack(m) == self->rack);
+}
+
 void files_applied(struct membership *m)
 {
     struct file_policy *files = &m->files;
     if (m->state.policy.is_stored)
         configure(&m->config, &m->state.policy.wanted);
-    files->is_unrecorded = m->state.level >= LEVEL_0_6 && own_incarnation_is_up(m) &&
-                           !state_file_says(&m->state.member[own_slot(m)], &files->own);
+    files->is_unrecorded =
+        m->state.level >= LEVEL_0_6 && own_incarnation_is_up(m) && !is_recorded(m);
     const struct policy used = in_force(m);
     files->may_differ = false;
     for (unsigned key = 0; key < POLICY_KEYS; key++)
@@ -82,11 +98,13 @@ void files_report(struct membership *m, const struct peer *leader)
     }
     struct WIRE_PACKED {
         struct wire_report head;
-        struct wire_fact fact[POLICY_KEYS];
+        struct wire_fact fact[FILE_FACTS];
     } out = {0};
     for (unsigned key = 0; key < POLICY_KEYS; key++)
         out.fact[key] = (struct wire_fact){
             .what = WIRE_FACT_FILE, .partition = key, .chain_epoch = m->files.own.value[key]};
+    out.fact[FACT_OF_RACK] = (struct wire_fact){
+        .what = WIRE_FACT_FILE, .partition = FACT_OF_RACK, .chain_epoch = own_rack(m)};
     m->counters.reports_sent += packet_send(m, leader, WIRE_FRAME_REPORT, &out, sizeof out);
 }
 
@@ -96,18 +114,33 @@ void files_note(struct membership *m, uint32_t id, const struct wire_fact *fact,
 {
     struct peer *peer = peer_find(m, id);
     struct policy says;
-    if (peer == NULL || facts != POLICY_KEYS || m->state.level < LEVEL_0_6)
+    if (peer == NULL || facts != FILE_FACTS || m->state.level < LEVEL_0_6)
         return;
-    for (unsigned key = 0; key < POLICY_KEYS; key++) {
-        if (fact[key].what != WIRE_FACT_FILE || fact[key].partition != key)
+    for (unsigned i = 0; i < FILE_FACTS; i++)
+        if (fact[i].what != WIRE_FACT_FILE || fact[i].partition != i)
             return;
+    for (unsigned key = 0; key < POLICY_KEYS; key++)
         says.value[key] = fact[key].chain_epoch;
-    }
-    if (!policy_is_sound(&says))
+    if (!policy_is_sound(&says) || fact[FACT_OF_RACK].chain_epoch > UINT16_MAX)
         return;
+    peer->rack = (uint16_t)fact[FACT_OF_RACK].chain_epoch;
     peer->file = says;
     peer->file_of = peer->incarnation;
     m->files.has_news = true;
+    m->leader.addresses_news = 0;
+}
+
+uint16_t files_rack_of(struct membership *m, const struct state_member *member)
+{
+    uint16_t rack = 0;
+    if (m->state.level < LEVEL_0_6 || member->id == own_id(m)) {
+        const struct ring_member *configured = address_configured(m, member->id);
+        rack = configured != NULL ? configured->rack : 0;
+    } else {
+        const struct peer *peer = peer_find(m, member->id);
+        rack = peer != NULL && peer->file_of == member->incarnation ? peer->rack : 0;
+    }
+    return rack != 0 ? rack : member->rack;
 }
 
 /* Returns the file of a member that is up; NULL: its present incarnation has not reported it. */

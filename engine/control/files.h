@@ -12,11 +12,12 @@
 
 struct membership;
 struct peer;
+struct state_member;
 struct wire_fact;
 
 struct file_policy {
     struct policy own;  /* of this node's file */
-    bool is_unrecorded; /* this node is up, and the cluster state has yet to record `own` */
+    bool is_unrecorded; /* this node is up, and the cluster state lacks `own` or its rack */
     bool may_differ;    /* the cluster does not use all of `own` */
     bool has_news;      /* as leader: a member has reported since the last look */
 };
@@ -35,6 +36,8 @@ uint64_t files_in_force(const struct membership *m, enum policy_key key);
 
 /* As leader: proposes to record files, or to bring min_members into force. True if it did. */
 bool files_propose(struct membership *m);
+/* As leader: the rack that the member should have in the cluster state. */
+uint16_t files_rack_of(struct membership *m, const struct state_member *member);
 /* As leader: true if a chain may resume from a single log (rule 10e). */
 bool files_trust_sync(const struct membership *m);
 

@@ -44,7 +44,14 @@ struct membership_store {
 
 #define MEMBERSHIP_SETTINGS_BYTES 1280u
 
-/* 0 means the default where one is named. */
+/*
+ * 0 means the default where one is named.
+ *
+ * Once the cluster has stored its settings (rule 19), files.c overwrites these fields of
+ * membership.config with them: voters, voter_away_ns, data_away_ns, compare_ns, max_lag,
+ * start_alone and trust_sync. The values of this node's file stay in membership.files.own.
+ * restart_wait_ns follows data_away_ns if the two were equal.
+ */
 struct membership_config {
     uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
     uint16_t members_max; /* that this node has memory for; 0: TORC_NODES_MAX */

@@ -177,7 +177,8 @@ enum wire_fact_what {
     /* Only between nodes that support level 4. `chain_epoch` names the member's attempt. */
     WIRE_FACT_MAY_STOP = 40,    /* the sender stops if that is safe */
     WIRE_FACT_STOP_ANSWER = 41, /* from the leader: `partition` is 0 for yes, or else the reason */
-    /* From level 6 on. One REPORT has this fact for each key of the policy, in their order. */
+    /* From level 6 on. One REPORT has this fact for each key of the policy, in their order, and
+     * once more for the sender's rack. */
     WIRE_FACT_FILE = 44, /* the sender's file has the value `chain_epoch` for the key `partition` */
 };
 /* What a stale copy is good for: wire_fact.suspect of a COPY. */

@@ -431,6 +431,10 @@ struct torc_look torc_result_look(const struct torc_result *result);
  * are being settled use at most half of options.large_values, so they do not block other large
  * values.
  *
+ * You need not settle a write only to replace its value. A write that has ended as UNKNOWN, and
+ * that you do not settle, takes effect before the writes that this client submits to the same key
+ * afterwards, or never. It has no such order with reads, or with the calls of other clients.
+ *
  * Returns 0 if the callback will run again, or:
  *
  *     -TORC_EFORGOTTEN  the write's session has ended or its bucket was removed, so the cluster no

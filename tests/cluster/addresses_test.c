@@ -349,7 +349,7 @@ static void two_racks_get_a_warning_and_votes_stay(void **state)
     world_destroy(world);
 }
 
-static void a_rack_changes_with_the_leaders_configuration(void **state)
+static void a_rack_changes_with_the_configuration(void **state)
 {
     (void)state;
     struct world *world = served(&(struct world_config){.nodes = 3, .racks = 3, .older = 1});
@@ -377,7 +377,7 @@ TEST_GROUP(addresses)
         cmocka_unit_test(a_learner_that_was_away_follows_a_leader_that_has_moved),
         cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
         cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
-        cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),
+        cmocka_unit_test(a_rack_changes_with_the_configuration),
         cmocka_unit_test(a_voter_that_was_away_votes_for_a_member_that_was_replaced),
     };
     return GROUP_RUN(tests);

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "engine/control/leader/leader.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -201,6 +202,80 @@ static void a_new_cluster_does_not_depend_on_its_first_leader(void **unused)
     }
 }
 
+/* ---- racks and voters ---- */
+
+static unsigned rack_of(unsigned id)
+{
+    return state_member(world_newest(world), id)->rack;
+}
+
+static void only_its_own_file_moves_a_member_to_another_rack(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.racks = NODES;
+    begin(config);
+    world_member(world, 3)->rack = 1;
+    restart(1);
+    elect(1);
+    assert_int_equal(rack_of(3), 3);
+    restart(3);
+    assert_int_equal(rack_of(3), 1);
+    elect(2); /* which still has the first file */
+    assert_int_equal(rack_of(3), 1);
+    world_destroy(world);
+}
+
+static void add_node_4(uint16_t rack)
+{
+    const struct ring_member *member = world_member(world, 4);
+    struct wire_admin request = {.verb = WIRE_VERB_ADD,
+        .id = member->id,
+        .ip = member->address.ip,
+        .port = member->address.port,
+        .workers = member->workers,
+        .rack = rack};
+    memcpy(request.name, member->name, sizeof request.name);
+    assert_int_equal(operator_ask(world, &request).status, TORC_STATUS_OK);
+    settle();
+    assert_int_equal(state_member(world_newest(world), 4)->state, STATE_UP);
+}
+
+static void a_file_without_a_rack_keeps_that_of_the_command(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.nodes = 4;
+    config.members = NODES;
+    begin(config);
+    add_node_4(7);
+    restart(4);
+    assert_int_equal(rack_of(4), 7);
+    world_destroy(world);
+}
+
+/* With a fourth voter, the loss of its rack would leave no majority. */
+static void a_leader_whose_file_lists_more_members_adds_no_voter(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    struct rack_votes votes;
+    config.nodes = config.racks = 5;
+    config.members = NODES;
+    begin(config);
+    world_member(world, 4)->rack = 1;
+    restart(4);
+    add_node_4(1);
+    file_of(1)->ring.members = 5;
+    restart(1);
+    elect(1);
+    assert_int_equal(leader_of(world)->control->config.spec.members, 5);
+    racks_count(leader_of(world), &votes);
+    assert_int_equal(votes.voters, 3);
+    assert_int_equal(racks_crowded(&votes), 0);
+    world_destroy(world);
+}
+
 /* ---- commands ---- */
 
 static void the_command_makes_a_read_only_chain_writable(void **unused)
@@ -376,6 +451,9 @@ TEST_GROUP(policy)
         cmocka_unit_test(a_crash_of_the_last_member_that_disagrees_changes_nothing),
         cmocka_unit_test(edited_files_count_while_a_member_is_down),
         cmocka_unit_test(a_new_cluster_does_not_depend_on_its_first_leader),
+        cmocka_unit_test(only_its_own_file_moves_a_member_to_another_rack),
+        cmocka_unit_test(a_file_without_a_rack_keeps_that_of_the_command),
+        cmocka_unit_test(a_leader_whose_file_lists_more_members_adds_no_voter),
         cmocka_unit_test(the_command_makes_a_read_only_chain_writable),
         cmocka_unit_test(only_edits_of_all_files_undo_a_command),
         cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),

@@ -404,7 +404,7 @@ static void an_old_answer_does_not_bring_a_new_member_up(void **state)
 
 static void a_second_recovery_leaves_out_whom_the_first_did(void **state)
 {
-    struct scene scene = begin((struct world_config){.nodes = 7});
+    struct scene scene = begin((struct world_config){.nodes = 7, .voters = 5});
     (void)state;
     for (unsigned id = 3; id <= 5; id++)
         world_kill(scene.world, id);

@@ -223,30 +223,6 @@ static bool voters_replace(struct membership *m, uint32_t away)
     return away != 0 && substitutes(m) > 0 && may_go(m, away) && part(m, away, RAFT_LEARNER);
 }
 
-/* The voters that the policy asks for, or else those that the configured members call for. */
-static uint16_t voters_configured(const struct membership *m)
-{
-    const uint16_t fixed = m->config.voters;
-    return voters_among(fixed, fixed != 0 ? fixed : m->control->config.spec.members);
-}
-
-/*
- * Returns how many members should vote. A cluster that was configured with fewer members than it
- * has now gets more voters, unless the configuration says how many. Otherwise a cluster that began
- * with one node would still depend on that node.
- */
-static uint32_t voters_due(const struct membership *m)
-{
-    uint16_t usable = 0;
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += is_usable(&m->state.member[i]);
-    const uint16_t grown = usable > 0 ? voters_among(0, usable) : 0;
-    const bool is_fixed = m->config.voters != 0;
-    const uint32_t due = is_fixed || grown < voters_configured(m) ? voters_configured(m) : grown;
-    TORC_ASSERT(due % 2 == 1 && due <= RAFT_VOTERS_MAX);
-    return due;
-}
-
 /* Returns how many members vote. The only one does not count if it is being removed: it needs
  * a successor first. */
 static uint32_t count_voters(const struct membership *m)
@@ -261,6 +237,24 @@ static uint32_t count_voters(const struct membership *m)
         stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
     }
     return voters == 1 ? stay : voters;
+}
+
+/*
+ * Returns how many members should vote. Unless the policy says how many, a cluster gets more voters
+ * as it grows. Otherwise one that began with one node would still depend on that node. An even
+ * number of voters is always one short. The members in the leader's file do not count (rule 19).
+ */
+static uint32_t voters_due(const struct membership *m)
+{
+    if (m->config.voters != 0)
+        return voters_among(m->config.voters, RAFT_VOTERS_MAX);
+    uint16_t usable = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        usable += is_usable(&m->state.member[i]);
+    const uint16_t rounded_up = (uint16_t)(count_voters(m) | 1u);
+    const uint32_t due = voters_among(0, usable > rounded_up ? usable : rounded_up);
+    TORC_ASSERT(due % 2 == 1 && due <= RAFT_VOTERS_MAX);
+    return due;
 }
 
 /* True if the member is a witness that should get a vote. Witnesses stay a minority of the voters,
@@ -282,7 +276,7 @@ static bool voters_promote(struct membership *m)
     const uint32_t voters = count_voters(m);
     if (voters >= due)
         return false;
-    if (voters >= voters_configured(m) && voters % 2 == 1 && substitutes(m) < 2)
+    if (m->config.voters == 0 && voters % 2 == 1 && substitutes(m) < 2)
         return false;
     struct rack_votes votes;
     racks_count(m, &votes);

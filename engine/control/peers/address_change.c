@@ -213,14 +213,14 @@ static bool may_locate(const struct membership *m)
     return m->state.level >= LEVEL_ADDRESSES;
 }
 
-/* Where the member runs now, and its rack by the leader's configuration. */
+/* Where the member runs now, and the rack that it should have. */
 static struct command_location location_of(struct membership *m, const struct state_member *member)
 {
     const struct ring_member *configured = address_configured(m, member->id);
     const struct peer *peer = peer_find(m, member->id);
     struct command_location location = location_in_state(member);
-    if (configured != NULL && configured->rack != 0 && may_locate(m))
-        location.rack = configured->rack;
+    if (may_locate(m))
+        location.rack = files_rack_of(m, member);
     struct peer self = {.disk = m->config.disk};
     if (member->id == own_id(m) && configured != NULL) {
         self.address = configured->address;
@@ -330,7 +330,8 @@ static bool was_found_elsewhere(struct membership *m, const struct state_member 
                !ipv6_equals(&peer->ipv6, &member->ipv6));
 }
 
-/* If all members are where the state says, only a command or an answer can change that. */
+/* If all members are where the state says, only a command, an answer or the report of a file can
+ * change that. */
 bool address_propose(struct membership *m)
 {
     const uint64_t news = m->consensus.applied + m->counters.present_proven;

@@ -115,7 +115,7 @@ struct peer {
     struct reach_answers presents;  /* and to PRESENT, which is short */
     struct peer_kept kept;
     struct peer_survey survey;
-    uint64_t file_of; /* the incarnation that has reported `file` */
+    uint64_t file_of; /* the incarnation that has reported `file` and `rack` */
     struct policy file;
     /* From its last answer. */
     uint64_t incarnation; /* 0: none is proven yet */
@@ -129,6 +129,7 @@ struct peer {
     bool state;           /* its disk holds state of a cluster */
     bool is_witness;      /* by its own configuration */
     bool logs;            /* it keeps logs of partitions */
+    uint16_t rack;        /* by its own file, as of `file_of`; 0: none */
     uint64_t places_of;   /* the incarnation that has reported memory for `places` partitions */
     uint32_t places;
     struct wire_promises promises;
