@@ -361,6 +361,28 @@ static void level_5_needs_the_files_of_all_running_members(void **unused)
     world_destroy(world);
 }
 
+static bool has_one_min_member(struct world *its, void *unused)
+{
+    (void)unused;
+    return world_newest(its)->class[0].min_members == 1;
+}
+
+/* The first PRESENTs of a node that starts are too short to say what its file has. */
+static void level_5_remembers_the_file_of_a_member_that_restarts(void **unused)
+{
+    (void)unused;
+    begin_at_level_5(world_shipped());
+    edit_min_members(1, 1);
+    elect(1);
+    edit_min_members(2, 1);
+    world_stop(world, 3);
+    world_start(world, 3);
+    assert_false(world_run_until(world, has_one_min_member, NULL, 5 * world_shipped().lease_ns));
+    edit_min_members(3, 1);
+    assert_int_equal(min_members(), 1);
+    world_destroy(world);
+}
+
 static void an_upgrade_keeps_what_is_in_force(void **unused)
 {
     (void)unused;
@@ -458,6 +480,7 @@ TEST_GROUP(policy)
         cmocka_unit_test(only_edits_of_all_files_undo_a_command),
         cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),
         cmocka_unit_test(level_5_needs_the_files_of_all_running_members),
+        cmocka_unit_test(level_5_remembers_the_file_of_a_member_that_restarts),
         cmocka_unit_test(an_upgrade_keeps_what_is_in_force),
         cmocka_unit_test(a_member_that_lags_is_no_copy_but_stays_up),
         cmocka_unit_test(the_status_promises_no_more_than_is_left),

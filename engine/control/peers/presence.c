@@ -378,8 +378,6 @@ static void prove(
         .kv_used = present->kv_used,
         .sessions = present->level >= LEVEL_SESSIONS ? present->sessions : 0};
     memcpy(peer->service, present->service, sizeof peer->service);
-    const struct wire_address *named = wire_present_address(present);
-    peer->promises = named != NULL ? named->promises : (struct wire_promises){0};
     peer->heard_ns = peer->answered_ns = membership_now(m);
     reach_note_present(m, peer);
     if (present->leader == peer->id)
@@ -398,6 +396,10 @@ static void present_fine(
         prove(m, peer, view, from);
     else if (!same && m->consensus.raft == NULL)
         peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
+    /* A short PRESENT says nothing about its sender's file, so what was known of that stays. */
+    const struct wire_address *named = wire_present_address(present);
+    if (named != NULL && peer->incarnation == view->header.sender_incarnation)
+        peer->promises = named->promises;
     if (answer && history_refuse(m, peer)) {
         presence_refuse(m, view, from, PEER_OTHER_HISTORY, 0);
         return;
