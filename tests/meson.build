@@ -99,7 +99,7 @@ foreach name, row : {
   'upgrades-recover': ['--upgrades --recover', 3, 'recovery', 'upgrade'],
   'upgrades-transactions': ['--upgrades --transactions', 5, 'upgrade,transaction', 'upgrade'],
   'salvage': ['--losses --memory', 4, 'stale_copy,salvage,crash_in_catch_up,overlapping_outage', 'slow'],
-  'stale-disk': ['--losses --disk', 8, 'stale_copy', 'long'],
+  'stale-disk': ['--losses --disk --varied', 8, 'stale_copy', 'long'],
   'hiccups': ['--shipped --digests --watches', 2, 'hiccup_in_repair,hiccup_in_watch,hiccup_in_increment', 'slow'],
   # These seeds draw the scenes.
   'scenes': ['--shipped --seed 6607', 2, 'other_file,one_copy', 'slow'],
@@ -119,7 +119,7 @@ endforeach
 # These clusters begin at the highest level, with members that the old decoders refuse.
 test('sim-upgrades-old-client', files('releases/judged'),
   args: ['env', '-u', 'TORC_JUDGE', torc_sim, '--transactions', '--seed', '2', '--seeds', '5', '--minutes', '0.02',
-    '--expect', 'old_transaction'],
+    '--varied', '--expect', 'old_transaction'],
   suite: ['sim', 'upgrade'], timeout: 600)
 test('sim-expect', python, args: [sim_replay, 'expect', torc_sim], suite: 'sim', timeout: 120)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)

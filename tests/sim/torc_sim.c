@@ -257,7 +257,8 @@ static void on_assertion(const char *what, const char *file, int line)
     abort();
 }
 
-/* The harness aborts too, for example if a node cannot read its logs. */
+/* The harness aborts too, for example if a node cannot read its logs. And a run that opens
+ * lib/client gets that library's handler of assertions, which prints them and then traps. */
 static void on_abort(int number)
 {
     const ssize_t written = write(STDERR_FILENO, running.replay, strlen(running.replay));
@@ -535,7 +536,9 @@ int main(int argc, char **argv)
     if (is_shipped && plan->nodes != 0 && (plan->nodes < 3 || (plan->pair && plan->nodes > 3)))
         return bad("--nodes", "a pair has 3 nodes, and the shipped settings need at least 3");
     base_assert_handler_set(on_assertion);
-    sigaction(
-        SIGABRT, &(struct sigaction){.sa_handler = on_abort, .sa_flags = (int)SA_RESETHAND}, NULL);
+    const struct sigaction action = {.sa_handler = on_abort, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGABRT, &action, NULL);
+    sigaction(SIGILL, &action, NULL);
+    sigaction(SIGTRAP, &action, NULL);
     return run_all(&options);
 }

@@ -130,6 +130,11 @@ static void play_other_file(struct run *run, struct prng *prng)
 {
     const unsigned id = draw_data_node(run, prng, 0);
     struct node_config *file = &run->world->node[id].config;
+    bool is_contradicted = false; /* a node of release 0.5 does not report its file */
+    for (unsigned other = 1; other <= run->plan.world.nodes; other++)
+        is_contradicted |= other != id && world_level_max(run->world, other) >= LEVEL_0_6;
+    if (!is_contradicted)
+        return;
     crash_under_load(run, id);
     run_tell(run, "the file of node %u loses min_members and max_lag", id);
     file->ring.class.min_members = 0;
