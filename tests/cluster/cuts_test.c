@@ -189,6 +189,49 @@ static void one_node_makes_way_for_two_once_they_can_return(void **unused)
     end();
 }
 
+static bool loses_all_data(
+    void *unused, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)unused;
+    (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_DATA &&
+           world_host(world, from) <= WORLD_NODES_MAX && world_host(world, to) <= WORLD_NODES_MAX;
+}
+
+/* No link passes data, so two of three nodes have to go. No leader lasts for the whole wait. */
+static void elections_do_not_prolong_the_wait_for_the_network(void **unused)
+{
+    (void)unused;
+    begin((struct world_config){.nodes = 3}, 1);
+    world_lose_if(world, loses_all_data, NULL);
+    for (unsigned turn = 0; turn < 3; turn++) {
+        const unsigned next = world_leader(world) % 3 + 1;
+        world_run(world, 3 * AWAY_NS);
+        (void)load_admin(load, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = next});
+        world_run(world, 2 * LEASE_NS);
+        assert_int_equal(world_leader(world), next);
+        assert_int_equal(isolated_nodes(), 0);
+    }
+    world_run(world, 3 * AWAY_NS);
+    assert_int_equal(__builtin_popcount(isolated_nodes()), 2);
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 16);
+    end();
+}
+
+/* The link to a node that was isolated long ago says nothing about the age of a new fault. */
+static void an_old_cut_does_not_shorten_the_wait_for_the_network(void **unused)
+{
+    (void)unused;
+    begin((struct world_config){.nodes = 3}, 1);
+    cuts.kind[1][3] = cuts.kind[2][3] = CUT_DATA;
+    serves_despite_cuts();
+    world_run(world, 13 * AWAY_NS);
+    world_lose_if(world, loses_all_data, NULL);
+    world_run(world, 9 * AWAY_NS);
+    assert_int_equal(isolated_nodes(), 1 << 3);
+    end();
+}
+
 /* The node refuses reads, and has no newer ring to tell. */
 static void a_client_leaves_a_node_that_is_cut_off(void **unused)
 {
@@ -419,6 +462,8 @@ TEST_GROUP(cuts)
         cmocka_unit_test(a_cut_at_the_leader_stops_writes_only_once),
         cmocka_unit_test(a_leader_with_two_bad_links_isolates_itself),
         cmocka_unit_test(one_node_makes_way_for_two_once_they_can_return),
+        cmocka_unit_test(elections_do_not_prolong_the_wait_for_the_network),
+        cmocka_unit_test(an_old_cut_does_not_shorten_the_wait_for_the_network),
         cmocka_unit_test(a_client_leaves_a_node_that_is_cut_off),
         cmocka_unit_test(short_writes_do_not_hide_a_path_that_drops_long_packets),
         cmocka_unit_test(the_voter_that_reaches_the_only_copy_leads),

@@ -83,6 +83,29 @@ static bool awaits_network(const struct membership *m)
            m->isolation.widespread_looks <= WIDESPREAD_LOOKS;
 }
 
+/* A new leader counts its looks from zero, and elections are likely while links are bad. But the
+ * workers time each silence whoever leads. True if one between two members that still serve is
+ * older than the wait for the network, plus the data_away in which a leader notices it. */
+static bool network_had_its_time(const struct membership *m)
+{
+    const uint64_t wait_ns = (WIDESPREAD_LOOKS / ISOLATION_LOOKS + 1) * m->config.data_away_ns;
+    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
+        const struct state_member *member = &m->state.member[slot];
+        const struct silence *report = &m->lag.row[slot].lasting;
+        if (state_is_isolated(member) || report->incarnation != member->incarnation)
+            continue;
+        for (unsigned i = 0; i < report->count; i++) {
+            if (report->silent[i].for_ms <= wait_ns / 1000000)
+                continue;
+            const uint16_t other = state_slot(&m->state, report->silent[i].id);
+            if (other != STATE_NO_SLOT && !state_is_isolated(&m->state.member[other]) &&
+                slot_set_has(&m->isolation.view.member[slot].silent, other))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* A hash of all that bars joins, or drops joiners. */
 static uint64_t hash_of_bars(const struct membership *m)
 {
@@ -112,6 +135,8 @@ void isolated_note_choice(struct membership *m, bool is_look)
     }
     isolation->widespread_looks =
         isolation->choice.is_widespread ? isolation->widespread_looks + is_look : 0;
+    if (awaits_network(m) && network_had_its_time(m))
+        isolation->widespread_looks = WIDESPREAD_LOOKS + 1;
     const uint64_t bars = hash_of_bars(m);
     if (isolation->bars != bars)
         m->plan.planned_changes = 0;
