@@ -204,7 +204,11 @@ static bool is_contradicted(const struct membership *m, enum policy_key key)
         const struct wire_promises its = peer->promises;
         if (member == NULL)
             continue;
-        if (member->state == STATE_UP && peer->incarnation == 0)
+        /* The first PRESENTs after a start are too short to say what a file has. Only min_members
+         * can wait for more: without trust_sync, a chain might be given up meanwhile. */
+        const bool will_say = key == POLICY_MIN_MEMBERS && its.min_members == 0 &&
+                              peer->level >= LEVEL_0_6 && m->state.level >= LEVEL_ADDRESSES;
+        if (member->state == STATE_UP && (peer->incarnation == 0 || will_say))
             return true; /* until it answers, or is down */
         const uint8_t value = key == POLICY_MIN_MEMBERS ? its.min_members : its.trust_sync;
         if (its.min_members != 0 && value != m->files.own.value[key])

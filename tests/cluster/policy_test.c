@@ -364,7 +364,7 @@ static void level_5_needs_the_files_of_all_running_members(void **unused)
 static bool has_one_min_member(struct world *its, void *unused)
 {
     (void)unused;
-    return world_newest(its)->class[0].min_members == 1;
+    return world_newest(its) != NULL && world_newest(its)->class[0].min_members == 1;
 }
 
 /* The first PRESENTs of a node that starts are too short to say what its file has. */
@@ -381,6 +381,21 @@ static void level_5_remembers_the_file_of_a_member_that_restarts(void **unused)
     edit_min_members(3, 1);
     assert_int_equal(min_members(), 1);
     world_destroy(world);
+}
+
+static void level_5_keeps_min_members_when_all_restart(void **unused)
+{
+    (void)unused;
+    for (unsigned odd = 1; odd <= NODES; odd++) {
+        begin_at_level_5(world_shipped());
+        file_of(odd)->ring.class.min_members = 1;
+        for (unsigned id = 1; id <= NODES; id++)
+            world_kill(world, id);
+        for (unsigned id = 1; id <= NODES; id++)
+            world_start(world, id);
+        assert_false(world_run_until(world, has_one_min_member, NULL, 4 * S));
+        world_destroy(world);
+    }
 }
 
 static void an_upgrade_keeps_what_is_in_force(void **unused)
@@ -481,6 +496,7 @@ TEST_GROUP(policy)
         cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),
         cmocka_unit_test(level_5_needs_the_files_of_all_running_members),
         cmocka_unit_test(level_5_remembers_the_file_of_a_member_that_restarts),
+        cmocka_unit_test(level_5_keeps_min_members_when_all_restart),
         cmocka_unit_test(an_upgrade_keeps_what_is_in_force),
         cmocka_unit_test(a_member_that_lags_is_no_copy_but_stays_up),
         cmocka_unit_test(the_status_promises_no_more_than_is_left),
