@@ -589,7 +589,8 @@ static void a_copy_that_barely_fits_needs_force(void **state)
     create_bucket((struct torc_bucket_info){.name = "before", .partitions = 1, .memory = 100000});
     put_many("b:", 0, 58, 1000);
     REFUSED("--force", .into = "before", PREFIX("a:"));
-    RESTORE(.into = "before", PREFIX("a:"), .flags = TORC_RESTORE_FORCE);
+    RESTORE(.into = "before",
+        .prefix = "a:", .flags = TORC_RESTORE_SELECTED | TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
     assert_int_equal(report.keys, 30);
 }
 

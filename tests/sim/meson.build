@@ -86,4 +86,4 @@ sim_taps_dep = declare_dependency(link_whole: engine_by_file, link_args: sim_lin
 test('sim-draws', executable('sim-test-draws', files('faults/plan_test.c'),
   dependencies: [sim_dep, sim_taps_dep, program_dep, cmocka]), suite: 'sim')
 test('sim-checker', executable('sim-test-checker', files('history/checker_test.c'),
-  dependencies: [sim_dep, cmocka]), suite: 'sim', timeout: 60)
+  dependencies: [sim_dep, sim_taps_dep, program_dep, cmocka]), suite: 'sim', timeout: 60)
