@@ -20,8 +20,9 @@
  */
 #include "engine/client/results.h"
 
-#define RING_SOON   50000u /* ns, doubled each time */
-#define BACKOFF_MAX 16u
+#define RING_SOON     50000u /* ns, doubled each time */
+#define BACKOFF_MAX   16u
+#define PATIENT_TRIES 8u /* that a node may put off before the client doubts its ring */
 
 static struct client_path *path_of(struct client_core *core, const struct client_request *request)
 {
@@ -166,6 +167,15 @@ static uint64_t min_delay(const struct client_core *core, const struct client_re
     return client_refused_for_ring(request) && soon_ns < floor_ns ? soon_ns : floor_ns;
 }
 
+/* A head that was replaced may not know it, and go on asking for patience. Reads need no such
+ * doubt, since that node refuses them once its lease has ended. */
+static bool is_put_off_too_often(const struct client_request *request)
+{
+    return request->retries >= PATIENT_TRIES && !client_is_read(request) &&
+           request->hint != TORC_STATUS_RATE_LIMIT &&
+           client_advice_on(request->hint) == CLIENT_TRY_AGAIN;
+}
+
 void client_delay(struct client_core *core, struct client_request *request, uint64_t delay_ns)
 {
     if (request->state == CLIENT_SENT)
@@ -177,6 +187,8 @@ void client_delay(struct client_core *core, struct client_request *request, uint
         delay_ns = min_ns;
     if (request->tries < UINT8_MAX)
         request->tries++; /* a repetition measures no round trip */
+    if (is_put_off_too_often(request))
+        client_ring_want(core);
     request->due_ns = core->now_ns + delay_ns + client_random(core) % (delay_ns / 4 + 1);
     client_arm(core, request);
 }

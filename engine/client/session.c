@@ -280,6 +280,8 @@ static void not_opened(
         return;
     if (advice == CLIENT_TRY_RING)
         client_ring_reported(core, carrier);
+    else if (session->hint == reply->status && reply->status != TORC_STATUS_RATE_LIMIT)
+        client_ring_want(core); /* refused again: that head may have been replaced */
     session->hint = (uint8_t)reply->status;
     if (!client_write_moves(core, carrier))
         client_delay(core, carrier, (uint64_t)reply->delay_us * 1000);

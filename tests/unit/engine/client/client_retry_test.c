@@ -126,6 +126,26 @@ static void busy_waits_as_long_as_it_says(void **state)
     assert_int_equal(client_core_counters(fake->core)->busy, 1);
 }
 
+/* The head may have been replaced, and be unable to learn of that. */
+static void a_write_that_stays_busy_asks_for_the_ring(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    assert_int_equal(fake_put(fake, "key", "v", &result), 0);
+    fake_settle(fake);
+    const uint64_t fetches = client_core_counters(fake->core)->ring_fetches;
+    for (unsigned tries = 1; tries <= 12; tries++) {
+        answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_BUSY, 2000);
+        while (fake_count(fake, WIRE_OP_PUT) == tries && !result.ended)
+            fake_run(fake, MS / 10, 0);
+        if (tries <= 4) /* ordinary backpressure costs control nothing */
+            assert_int_equal(client_core_counters(fake->core)->ring_fetches, fetches);
+    }
+    assert_in_range(client_core_counters(fake->core)->ring_fetches, fetches + 1, fetches + 3);
+    answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_OK, 0);
+    assert_int_equal(result.outcome, TORC_DONE);
+}
+
 static void not_ready_to_the_end_says_so(void **state)
 {
     struct fake *fake = *state;
@@ -273,6 +293,7 @@ TEST_GROUP(client_retry)
         cmocka_unit_test_setup_teardown(
             a_read_of_a_reused_slot_takes_no_old_answer, setup, teardown),
         cmocka_unit_test_setup_teardown(busy_waits_as_long_as_it_says, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_write_that_stays_busy_asks_for_the_ring, setup, teardown),
         cmocka_unit_test_setup_teardown(not_ready_to_the_end_says_so, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_answer_is_no_answer, setup, teardown),
         cmocka_unit_test_setup_teardown(another_incarnation_answers_nothing, setup, teardown),
