@@ -159,6 +159,11 @@ if get_option('dpdk') and host_machine.cpu_family() == 'x86_64' and cc.has_heade
   endif
 endif
 
+# A whole cluster of real size, in simulated time.
+if cc.has_header('valgrind/callgrind.h')
+  subdir('fleet')
+endif
+
 # Executable only where it is built: beside its source there is no torc to run.
 configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
