@@ -258,6 +258,9 @@ static void reported_by(struct client_core *core, uint16_t member)
     core->ring_reporter = core->ring->member[member].address;
     if (!fetch->active || !fetch->first || core->now_ns < core->ring_reported_ns)
         return;
+    /* The abandoned fetch counts as unanswered. Otherwise a node that refuses calls, but whose
+     * control thread hangs, would be the only one that is ever asked. */
+    core->ring_polls++;
     ask_reporter(core, fetch); /* the node that was asked may be gone */
     restart(core, fetch);
 }
