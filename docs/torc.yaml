@@ -67,9 +67,12 @@ cluster:                      # Give all nodes the same settings here. Those tha
                               # Default: a tenth of lease.
   lease: 400ms                # If a member is silent for this long, its partitions continue without it. Default: ten heartbeats
                               # if you set heartbeat; otherwise 400ms, or 10ms with idle: poll.
-  max_lag: auto               # Writes go on without a member that lags for this long, if two copies remain. A time of up to a quarter
+  max_lag: auto               # Writes go on without a member that lags for this long, if enough copies remain. A time of up to a quarter
                               # of the lease, "auto" (a fortieth, and at least 750us) or "off". Default: off. Needs level 5.
                               # `torc cluster max-lag` changes it without a restart.
+  lag_copies: 2               # The copies that must remain for that. With 1, one server of a pair
+                              # goes on alone after max_lag; see operating/pairs.md for the risks.
+                              # Not with min_members 2 or on_loss empty. Default: 2. Needs level 6.
   voter_away: 1m              # Default. If a voter is down for this long, another member gets its vote.
   data_away: 3s               # Default. If data packets do not reach a member for this long, or its disk hangs, it is isolated:
                               # its partitions move to other nodes.

@@ -7,7 +7,7 @@ lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replica
 lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
 lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
-lab_max_lag='' lab_min_members=''
+lab_max_lag='' lab_lag_copies='' lab_min_members=''
 lab_build=$root/build
 [ -x "$lab_build/tools/torcd" ] || [ ! -x "$root/build-demo/tools/torcd" ] || lab_build=$root/build-demo
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
@@ -73,6 +73,7 @@ set_option() {
         [[ $2 =~ ^(auto|off|[1-9][0-9]*(us|ms|s))$ ]] || die_usage "up: $1 needs auto, off or a time such as 10ms, not '$2'"
         lab_max_lag=$2
         ;;
+    --lag-copies) want_number "$1" "$2" 1 2 && lab_lag_copies=$2 ;;
     --lease) want_time "$1" "$2" && lab_lease=$2 ;;
     --build) lab_build=$(realpath -m "${2:-.}") ;;
     *) die_usage "up: unknown option $1" ;;
@@ -107,7 +108,7 @@ parse_up() {
     : "${lab_replicas:=$((lab_holders < 3 ? lab_holders : 3))}"
     ((lab_replicas <= lab_holders)) ||
         die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_holders"
-    if $is_shipped && ((lab_replicas >= $(shipped REPLICAS))); then
+    if $is_shipped && ((lab_replicas >= $(shipped REPLICAS) && ${lab_lag_copies:-2} > 1)); then
         : "${lab_min_members:=$(shipped MIN_MEMBERS)}"
     fi
     ((${lab_min_members:-1} <= lab_replicas)) ||
@@ -190,6 +191,7 @@ config_live() {
 END
     [ -z "$lab_min_members" ] || echo "  min_members: $lab_min_members"
     [ -z "$lab_max_lag" ] || echo "  max_lag: $lab_max_lag"
+    [ -z "$lab_lag_copies" ] || echo "  lag_copies: $lab_lag_copies"
 }
 
 config_data() {

@@ -140,6 +140,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
         .never_forms = cluster->never_forms != 0,
         .start_alone = cluster->start_alone != 0,
         .max_lag = (uint32_t)cluster->max_lag,
+        .lag_copies = (uint8_t)cluster->lag_copies,
         .trust_sync = cluster->trust_sync != 0,
         .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
     node->logs = host_keeps_logs(config);

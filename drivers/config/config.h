@@ -60,6 +60,7 @@ struct host_cluster {
     uint64_t start_alone;
     uint64_t trust_sync;
     uint64_t max_lag; /* enum wire_max_lag */
+    uint64_t lag_copies;
     uint64_t heartbeat_ns;
     uint64_t lease_ns;
     uint64_t voter_away_ns;  /* down for so long, another member votes instead */

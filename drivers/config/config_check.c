@@ -198,6 +198,14 @@ static int check_cluster(const struct host_config *config, const struct config_r
     if (cluster->max_lag * 1000 * WIRE_MAX_LAG_PER_LEASE > cluster->lease_ns)
         return config_wrong(report, "cluster.max_lag",
             "longer than a quarter of the lease; write auto, or make cluster.lease longer");
+    if (cluster->lag_copies == 1 && cluster->min_members > 1)
+        return config_wrong(report, "cluster.lag_copies",
+            "1 allows writes with one copy, which cluster.min_members forbids; leave one of the "
+            "two lines out");
+    if (cluster->lag_copies == 1 && cluster->on_loss == RING_ON_LOSS_EMPTY)
+        return config_wrong(report, "cluster.lag_copies",
+            "with 1 and on_loss empty, a stall of one node and a crash of another could erase "
+            "all data; write on_loss: salvage, or leave this line out");
     return 0;
 }
 

@@ -85,6 +85,7 @@ static const struct config_field cluster_fields[] = {
     {"heartbeat", AT(cluster.heartbeat_ns), CONFIG_DURATION, MSEC, SEC, NULL, ""},
     {"lease", AT(cluster.lease_ns), CONFIG_DURATION, 4 * MSEC, 60 * SEC, NULL, ""},
     {"max_lag", AT(cluster.max_lag), CONFIG_MAX_LAG, 0, 0, NULL, ""},
+    {"lag_copies", AT(cluster.lag_copies), CONFIG_NUMBER, 1, 2, NULL, ""},
     {"voter_away", AT(cluster.voter_away_ns), CONFIG_DURATION, MSEC, DAY, NULL, "1m"},
     {"data_away", AT(cluster.data_away_ns), CONFIG_DURATION, 100 * MSEC, DAY, NULL, "3s"},
     {"form", AT(cluster.never_forms), CONFIG_CHOICE, 0, 0, forms, "auto"},

@@ -62,7 +62,9 @@ enum command_type {
     COMMAND_LOSS_TIME = 48, /* when data was last given up */
     COMMAND_MAX_LAG = 50,   /* the setting max_lag, or the value in force, changes */
     COMMAND_LAG = 51,       /* a member lags, or keeps up again */
-    COMMAND_FILES = 56,     /* what the files of some members say of the policy */
+
+    COMMAND_LAG_COPIES = 52, /* the setting lag_copies changes */
+    COMMAND_FILES = 56,      /* what the files of some members say of the policy */
 };
 
 struct COMMAND_PACKED command_head {
@@ -227,8 +229,8 @@ struct COMMAND_PACKED command_lag {
 };
 static_assert(sizeof(struct command_lag) == 24, "lag");
 
-/* From level 6 on, the count of a TUNE or MAX_LAG that an operator has asked for. It also sets the
- * policy. With the count 0, the leader only brings the policy into force. */
+/* From level 6 on, the count of a TUNE, MAX_LAG or LAG_COPIES that an operator has asked for. It
+ * also sets the policy. With the count 0, the leader only brings the policy into force. */
 #define COMMAND_BY_OPERATOR 1u
 
 #define COMMAND_FILES_MAX 200u
@@ -252,6 +254,12 @@ struct COMMAND_PACKED command_max_lag {
     struct max_lag max_lag;
 };
 static_assert(sizeof(struct command_max_lag) == 17, "max_lag");
+
+struct COMMAND_PACKED command_lag_copies {
+    struct command_head head;
+    uint32_t copies;
+};
+static_assert(sizeof(struct command_lag_copies) == 12, "lag_copies");
 
 struct COMMAND_PACKED command_address {
     uint32_t id;

@@ -19,6 +19,7 @@ const struct policy_row policy_rows[POLICY_KEYS] = {
     [POLICY_VOTER_AWAY] = {"voter_away", POLICY_UNIT_NS, 1, YEAR_NS, NULL},
     [POLICY_DATA_AWAY] = {"data_away", POLICY_UNIT_NS, 1, YEAR_NS, NULL},
     [POLICY_COMPARE_EVERY] = {"compare_every", POLICY_UNIT_NS, 0, YEAR_NS, NULL},
+    [POLICY_LAG_COPIES] = {"lag_copies", POLICY_UNIT_COUNT, 1, LAG_COPIES_DEFAULT, "lag-copies"},
 };
 
 bool policy_is_sound(const struct policy *policy)

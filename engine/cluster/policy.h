@@ -20,8 +20,11 @@ enum policy_key {
     POLICY_VOTER_AWAY,
     POLICY_DATA_AWAY,
     POLICY_COMPARE_EVERY,
+    POLICY_LAG_COPIES,
     POLICY_KEYS
 };
+
+#define LAG_COPIES_DEFAULT 2u /* which is also the most */
 
 struct __attribute__((packed)) policy {
     uint64_t value[POLICY_KEYS];

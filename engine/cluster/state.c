@@ -120,6 +120,11 @@ static void tune_apply(
             result, TORC_STATUS_INVALID, "min_members must be from 1 to the number of replicas");
         return;
     }
+    const char *conflict = state_policy_conflict(state, POLICY_MIN_MEMBERS, tune->min_members);
+    if (conflict != NULL) {
+        state_refuse(result, TORC_STATUS_MISMATCH, "%s", conflict);
+        return;
+    }
     result->ring = state->class[0].min_members != tune->min_members;
     state->class[0].min_members = tune->min_members;
     if (tune->head.count == COMMAND_BY_OPERATOR && state->level >= LEVEL_0_6) {
@@ -168,6 +173,9 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
         break;
     case COMMAND_MAX_LAG:
         state_apply_max_lag(state, command, result);
+        break;
+    case COMMAND_LAG_COPIES:
+        state_apply_lag_copies(state, command, result);
         break;
     default:
         TORC_ASSERT(false);
@@ -246,6 +254,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_SESSIONS:
     case COMMAND_MEMBERS:
     case COMMAND_MAX_LAG:
+    case COMMAND_LAG_COPIES:
         dispatch_limit(state, command, result);
         break;
     case COMMAND_REVISION:

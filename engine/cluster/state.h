@@ -55,9 +55,10 @@ struct COMMAND_PACKED state_file {
 
 /* The cluster's own policy. All 0 below level 6. */
 struct COMMAND_PACKED state_policy {
-    struct policy wanted; /* min_members and max_lag come into force by TUNE and MAX_LAG */
+    struct policy wanted; /* min_members, max_lag and lag_copies come into force by commands */
     uint16_t commanded;   /* a bit for each key whose value an operator has set */
     uint8_t is_stored;    /* 0: the members have yet to report their files */
+    uint8_t lag_copies;   /* in force; 0: the default */
 };
 
 struct state_member {
@@ -536,6 +537,15 @@ bool state_sound(const struct state *state);
 
 /* True if the state has recorded exactly that for the member's file. */
 bool state_file_says(const struct state_member *member, const struct policy *says);
+
+/* The copies with which a chain still takes writes after it has left a lagging member behind. */
+static inline unsigned state_lag_copies(const struct state *state)
+{
+    return state->policy.lag_copies != 0 ? state->policy.lag_copies : LAG_COPIES_DEFAULT;
+}
+
+/* Says which other setting forbids that value at present, and what to do. NULL: none does. */
+const char *state_policy_conflict(const struct state *state, enum policy_key key, uint64_t value);
 
 /* ---- state_lag.c ---- */
 

@@ -249,7 +249,7 @@ const char *state_class_fault(const struct state *state, const struct ring_class
     if (class->replicas > state->replicas_max ||
         (retired == NULL && class->partitions > state->places_max - state->places))
         return "the cluster would have too many partitions: ask for fewer with --partitions";
-    return NULL;
+    return state_on_loss_conflict(state, class->on_loss);
 }
 
 void state_apply_class(

@@ -58,6 +58,10 @@ void state_apply_files(
 void state_policy_command(struct state *state, enum policy_key key, uint64_t value);
 /* Adopts what the files of all members agree on. It follows each command that changed anything. */
 void state_follow_files(struct state *state);
+void state_apply_lag_copies(
+    struct state *state, const struct command_lag_copies *command, struct state_result *result);
+/* As state_policy_conflict, for a class that is to have that enum ring_on_loss. */
+const char *state_on_loss_conflict(const struct state *state, uint8_t on_loss);
 bool state_policy_is_sound(const struct state_policy *policy);
 
 /* Gives the other classes the min_members of class 0, as far as they have replicas. */

@@ -103,6 +103,36 @@ static void store_first(struct state *state)
     TORC_ASSERT(policy_is_sound(&policy->wanted));
 }
 
+/* ---- settings that exclude each other ---- */
+
+/*
+ * With lag_copies 1, a short stall leaves a chain with one member. min_members 2 would then refuse
+ * the writes that the setting is meant to allow. And if that member failed, on_loss empty would
+ * erase a partition of which the stalled one has nearly everything. Whichever came first stays.
+ */
+const char *state_policy_conflict(const struct state *state, enum policy_key key, uint64_t value)
+{
+    if (key == POLICY_MIN_MEMBERS && value > 1 && state_lag_copies(state) == 1)
+        return "lag_copies 1 allows writes with one copy: run torc cluster lag-copies 2 first";
+    if (key != POLICY_LAG_COPIES || value != 1)
+        return NULL;
+    if (state->class[0].min_members > 1 || state->policy.wanted.value[POLICY_MIN_MEMBERS] > 1)
+        return "min_members forbids writes with one copy: run torc cluster min-members 1 first";
+    for (uint16_t i = 0; i < state->classes; i++)
+        if (ring_class_is_leased(&state->class[i]))
+            return "a stall and a crash could erase a bucket with on_loss empty: run torc bucket "
+                   "change --on-loss first";
+    return NULL;
+}
+
+const char *state_on_loss_conflict(const struct state *state, uint8_t on_loss)
+{
+    if (on_loss == RING_ON_LOSS_EMPTY && state_lag_copies(state) == 1)
+        return "a stall and a crash could erase a bucket with on_loss empty: run torc cluster "
+               "lag-copies 2 first";
+    return NULL;
+}
+
 /* ---- commands ---- */
 
 void state_policy_command(struct state *state, enum policy_key key, uint64_t value)
@@ -112,6 +142,31 @@ void state_policy_command(struct state *state, enum policy_key key, uint64_t val
     state->policy.commanded |= bit_of(key);
     for (uint16_t i = 0; i < state->slots; i++)
         state->member[i].file.edited &= (uint16_t)~bit_of(key);
+}
+
+void state_apply_lag_copies(
+    struct state *state, const struct command_lag_copies *command, struct state_result *result)
+{
+    const char *conflict = state_policy_conflict(state, POLICY_LAG_COPIES, command->copies);
+    if (state->level < LEVEL_0_6)
+        state_refuse(result, TORC_STATUS_UPGRADE, "stored settings need level 6");
+    else if (command->copies < 1 || command->copies > LAG_COPIES_DEFAULT)
+        state_refuse(result, TORC_STATUS_INVALID, "lag_copies must be 1 or 2");
+    else if (conflict != NULL)
+        state_refuse(result, TORC_STATUS_MISMATCH, "%s", conflict);
+    if (result->status != TORC_STATUS_OK)
+        return;
+    if (command->head.count == COMMAND_BY_OPERATOR) {
+        state_policy_command(state, POLICY_LAG_COPIES, command->copies);
+        result->changed = true;
+    }
+    if (command->copies == state_lag_copies(state))
+        return;
+    state->policy.lag_copies = (uint8_t)command->copies;
+    /* Members that are in the same chain epoch must agree on whether they need read leases. */
+    for (uint32_t p = 0; p < state->places; p++)
+        if (!state_is_retired(state, p))
+            state_touch(state, p, result);
 }
 
 void state_apply_files(
@@ -162,5 +217,5 @@ bool state_policy_is_sound(const struct state_policy *policy)
     for (unsigned key = 0; key < POLICY_KEYS && !policy->is_stored; key++)
         if ((policy->commanded & bit_of(key)) == 0)
             known.value[key] = policy_rows[key].min;
-    return policy_is_sound(&known);
+    return policy_is_sound(&known) && policy->lag_copies <= LAG_COPIES_DEFAULT;
 }

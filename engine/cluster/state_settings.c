@@ -67,7 +67,7 @@ const char *state_settings_fault(
         return "its partitions are being divided: try again when torc transfers shows no division";
     if (!state->claimed || !class_serves(state, class))
         return "a partition waits for its data: bring its nodes back first; torc status shows them";
-    return NULL;
+    return state_on_loss_conflict(state, aim.on_loss);
 }
 
 void state_tune_classes(struct state *state, enum state_tuning when, struct state_result *result)

@@ -28,6 +28,7 @@ static struct policy policy_of(const struct membership_config *config, uint16_t 
                                [POLICY_VOTER_AWAY] = config->voter_away_ns,
                                [POLICY_DATA_AWAY] = config->data_away_ns,
                                [POLICY_COMPARE_EVERY] = config->compare_ns,
+                               [POLICY_LAG_COPIES] = config->lag_copies,
                            }};
 }
 
@@ -42,12 +43,15 @@ static void configure(struct membership_config *config, const struct policy *pol
     config->voter_away_ns = policy->value[POLICY_VOTER_AWAY];
     config->data_away_ns = policy->value[POLICY_DATA_AWAY];
     config->compare_ns = policy->value[POLICY_COMPARE_EVERY];
+    config->lag_copies = (uint8_t)policy->value[POLICY_LAG_COPIES];
 }
 
 void files_begin(struct membership *m)
 {
     if (m->config.voters != 0)
         m->config.voters = m->peers.voters;
+    if (m->config.lag_copies == 0)
+        m->config.lag_copies = LAG_COPIES_DEFAULT;
     m->files.own = policy_of(&m->config, m->control->config.spec.class.min_members);
     TORC_ASSERT(policy_is_sound(&m->files.own));
 }
@@ -56,6 +60,7 @@ static struct policy in_force(const struct membership *m)
 {
     struct policy policy = policy_of(&m->config, m->state.class[0].min_members);
     policy.value[POLICY_MAX_LAG] = later_of(m->state.max_lag.setting, WIRE_MAX_LAG_OFF);
+    policy.value[POLICY_LAG_COPIES] = state_lag_copies(&m->state);
     return policy;
 }
 
@@ -242,7 +247,8 @@ static bool propose_min_members(struct membership *m)
     const struct policy *policy = state->policy.is_stored ? &state->policy.wanted : &m->files.own;
     const uint8_t wanted = (uint8_t)policy->value[POLICY_MIN_MEMBERS];
     if (state->class[0].min_members == wanted ||
-        wanted > state_settings_aim(&state->class[0], NULL).replicas || is_growing(m, wanted))
+        wanted > state_settings_aim(&state->class[0], NULL).replicas || is_growing(m, wanted) ||
+        state_policy_conflict(state, POLICY_MIN_MEMBERS, wanted) != NULL)
         return false;
     if (!state->policy.is_stored &&
         (state->level >= LEVEL_0_6 || is_contradicted(m, POLICY_MIN_MEMBERS)))
@@ -251,8 +257,20 @@ static bool propose_min_members(struct membership *m)
     return consensus_propose(m, &tune);
 }
 
+static bool propose_lag_copies(struct membership *m)
+{
+    const uint8_t wanted = m->config.lag_copies;
+    if (wanted == state_lag_copies(&m->state) || !m->state.policy.is_stored ||
+        state_policy_conflict(&m->state, POLICY_LAG_COPIES, wanted) != NULL)
+        return false;
+    const struct command_lag_copies command = {
+        .head = command_head(COMMAND_LAG_COPIES, 0), .copies = wanted};
+    return consensus_propose(m, &command);
+}
+
 bool files_propose(struct membership *m)
 {
     TORC_ASSERT(m->leader.leading && m->state.claimed);
-    return propose_min_members(m) || (m->files.has_news && propose_records(m));
+    return propose_min_members(m) || propose_lag_copies(m) ||
+           (m->files.has_news && propose_records(m));
 }

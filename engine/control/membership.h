@@ -49,8 +49,8 @@ struct membership_store {
  *
  * Once the cluster has stored its settings (rule 19), files.c overwrites these fields of
  * membership.config with them: voters, voter_away_ns, data_away_ns, compare_ns, max_lag,
- * start_alone and trust_sync. The values of this node's file stay in membership.files.own.
- * restart_wait_ns follows data_away_ns if the two were equal.
+ * lag_copies, start_alone and trust_sync. The values of this node's file stay in
+ * membership.files.own. restart_wait_ns follows data_away_ns if the two were equal.
  */
 struct membership_config {
     uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
@@ -79,6 +79,7 @@ struct membership_config {
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
     uint32_t max_lag;         /* enum wire_max_lag */
+    uint8_t lag_copies;       /* 0: LAG_COPIES_DEFAULT */
     bool never_forms;         /* without state, this node waits for a leader */
     bool start_alone; /* as leader, it raises min_members only when all chains are that long */
     bool trust_sync;  /* as leader, it resumes a chain from one undamaged log (rule 10e) */

@@ -342,6 +342,7 @@ enum wire_verb {
     WIRE_VERB_DIVIDE_ABOVE = 26, /* that class divides partitions above `last` blocks; 0: none */
     WIRE_VERB_MAX_LAG = 27,      /* `first`: the setting, as enum wire_max_lag describes it */
     WIRE_VERB_MIN_MEMBERS = 28,  /* `first`: the setting; from level 6 on */
+    WIRE_VERB_LAG_COPIES = 29,   /* likewise */
 };
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {

@@ -115,6 +115,7 @@ static void edit_every_key(unsigned id)
     struct membership_config *config = &file_of(id)->membership;
     config->start_alone = config->trust_sync = true;
     config->max_lag = 20000;
+    config->lag_copies = 1;
     config->voters = 3;
     config->voter_away_ns = 90 * S;
     config->data_away_ns = 1500 * MS;
@@ -143,7 +144,7 @@ static void settings_change_with_the_last_file_and_with_no_election(void **unuse
         assert_true(status_has(id,
             "cluster.min_members 1\ncluster.start_alone yes\ncluster.trust_sync yes\n"
             "cluster.max_lag 20ms\ncluster.voters 3\ncluster.voter_away 90s\n"
-            "cluster.data_away 1500ms\ncluster.compare_every 2h\n"));
+            "cluster.data_away 1500ms\ncluster.compare_every 2h\ncluster.lag_copies 1\n"));
         assert_int_equal(logged(id, "by the members' files"), POLICY_KEYS);
     }
     assert_false(has_notice(HEALTH_CLUSTER));
@@ -338,6 +339,82 @@ static void a_snapshot_has_the_policy_and_the_files(void **unused)
     world_destroy(world);
 }
 
+/* ---- lag_copies ---- */
+
+static unsigned lag_copies(void)
+{
+    return state_lag_copies(world_newest(world));
+}
+
+static unsigned set_on_loss(enum command_on_loss on_loss)
+{
+    struct wire_admin request = {.verb = WIRE_VERB_SETTINGS, .name = "default"};
+    const struct wire_settings settings = {.on_loss = (uint8_t)on_loss};
+    memcpy(request.bucket, &settings, sizeof settings);
+    return operator_ask(world, &request).status;
+}
+
+static void one_lag_copy_is_refused_beside_its_opposites_in_either_order(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped_pair();
+    config.class.durability = RING_DURABILITY_MEMORY;
+    config.lag_copies = 1;
+    begin(config);
+    assert_int_equal(lag_copies(), 1);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 0), TORC_STATUS_INVALID);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 257), TORC_STATUS_INVALID);
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 2), TORC_STATUS_MISMATCH);
+    assert_int_equal(set_on_loss(COMMAND_LOSS_EMPTY), TORC_STATUS_MISMATCH);
+    const uint64_t epoch = world_newest(world)->chain[0].epoch;
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 2), TORC_STATUS_OK);
+    assert_true(world_newest(world)->chain[0].epoch > epoch);
+    restart(1); /* its file does not undo the command */
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 2), TORC_STATUS_OK);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 1), TORC_STATUS_MISMATCH);
+    assert_int_equal(ask(WIRE_VERB_MIN_MEMBERS, 0, 1), TORC_STATUS_OK);
+    assert_int_equal(set_on_loss(COMMAND_LOSS_EMPTY), TORC_STATUS_OK);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 1), TORC_STATUS_MISMATCH);
+    settle();
+    assert_true(status_has(1, "--on-loss first (file: 1, cluster: 2)"));
+    assert_int_equal(set_on_loss(COMMAND_LOSS_SALVAGE), TORC_STATUS_OK);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 1), TORC_STATUS_OK);
+    assert_int_equal(lag_copies(), 1);
+    world_destroy(world);
+}
+
+static void files_wait_while_a_command_has_set_the_opposite(void **unused)
+{
+    (void)unused;
+    begin(world_shipped_pair());
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 1), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= NODES; id++)
+        edit_min_members(id, 2);
+    const uint64_t refused = leader_of(world)->counters.commands_refused;
+    settle();
+    assert_int_equal(leader_of(world)->counters.commands_refused, refused);
+    assert_int_equal(min_members(), 1);
+    assert_true(status_has(1, "lag-copies 2 first (file: 2, cluster: 1)"));
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 2), TORC_STATUS_OK);
+    settle();
+    assert_int_equal(min_members(), 2);
+    world_destroy(world);
+}
+
+static void lag_copies_waits_for_level_6(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped_pair();
+    config.lag_copies = 1;
+    begin_at_level_5(config);
+    assert_int_equal(ask(WIRE_VERB_LAG_COPIES, 0, 1), TORC_STATUS_UPGRADE);
+    assert_true(status_has(1, "it waits for torc upgrade finish (file: 1, cluster: 2)"));
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    settle();
+    assert_int_equal(lag_copies(), 1);
+    world_destroy(world);
+}
+
 /* ---- below level 6 ---- */
 
 static void level_5_needs_the_files_of_all_running_members(void **unused)
@@ -494,6 +571,9 @@ TEST_GROUP(policy)
         cmocka_unit_test(the_command_makes_a_read_only_chain_writable),
         cmocka_unit_test(only_edits_of_all_files_undo_a_command),
         cmocka_unit_test(a_snapshot_has_the_policy_and_the_files),
+        cmocka_unit_test(one_lag_copy_is_refused_beside_its_opposites_in_either_order),
+        cmocka_unit_test(files_wait_while_a_command_has_set_the_opposite),
+        cmocka_unit_test(lag_copies_waits_for_level_6),
         cmocka_unit_test(level_5_needs_the_files_of_all_running_members),
         cmocka_unit_test(level_5_remembers_the_file_of_a_member_that_restarts),
         cmocka_unit_test(level_5_keeps_min_members_when_all_restart),

@@ -71,6 +71,7 @@ struct world_config {
     uint64_t lease_ns;
     uint64_t data_away_ns;
     uint64_t max_lag_ns; /* 0: absent; or WORLD_MAX_LAG_AUTO */
+    uint8_t lag_copies;  /* 0: absent */
     uint64_t
         voter_away_ns;   /* below 5 s, also until others make room for a lost member's replicas */
     uint64_t compare_ns; /* between comparisons of replicas; 0: none */

@@ -39,6 +39,7 @@ void world_live_add(struct world *world, unsigned id)
     node->config.membership.trust_sync = world->config.trust_sync;
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
     node->config.membership.max_lag = (uint32_t)(world->config.max_lag_ns / 1000);
+    node->config.membership.lag_copies = world->config.lag_copies;
     node->config.membership.lease_ns = world->config.lease_ns;
     node->config.membership.data_away_ns = world->config.data_away_ns;
     node->config.membership.voter_away_ns = world->config.voter_away_ns;

@@ -468,6 +468,17 @@ static void set_min_members(
         propose(m, from, &command, false);
 }
 
+static void set_lag_copies(
+    struct membership *m, const struct operator_request *from, uint32_t copies)
+{
+    const struct command_lag_copies command = {
+        .head = command_head(COMMAND_LAG_COPIES, COMMAND_BY_OPERATOR), .copies = copies};
+    if (m->state.level < LEVEL_0_6)
+        operator_answer(m, from, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
+    else
+        propose(m, from, &command, false);
+}
+
 static void lead_admin(
     struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
 {
@@ -546,6 +557,8 @@ static void carry_out(
         set_max_lag(m, from, admin->first);
     else if (admin->verb == WIRE_VERB_MIN_MEMBERS)
         set_min_members(m, from, admin->first);
+    else if (admin->verb == WIRE_VERB_LAG_COPIES)
+        set_lag_copies(m, from, admin->first);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, from, admin);
     else

@@ -202,6 +202,9 @@ static void describe(struct text *text, const struct wire_admin *admin)
     case WIRE_VERB_MIN_MEMBERS:
         text_add_field(text, "cluster min-members ", admin->first);
         return;
+    case WIRE_VERB_LAG_COPIES:
+        text_add_field(text, "cluster lag-copies ", admin->first);
+        return;
     case WIRE_VERB_MAX_LAG:
         text_add(text, "cluster max-lag ");
         max_lag_add_setting(text, admin->first);

@@ -48,8 +48,11 @@ static uint64_t wanted_value(const struct membership *m, enum policy_key key)
 {
     const struct state_policy *policy = &m->state.policy;
     const uint64_t own = m->files.own.value[key], used = files_in_force(m, key);
-    if (policy->is_stored)
-        return policy_is_unset(key, policy->wanted.value[key]) ? used : policy->wanted.value[key];
+    if (policy->is_stored) {
+        const uint64_t wanted = policy->wanted.value[key];
+        const bool is_refused = state_policy_conflict(&m->state, key, wanted) != NULL;
+        return policy_is_unset(key, wanted) || is_refused ? used : wanted;
+    }
     const bool has_to_grow = key == POLICY_MIN_MEMBERS && m->config.start_alone && own > used &&
                              state_data_members(&m->state) < own;
     return has_to_grow ? own : used;
@@ -112,12 +115,15 @@ static bool is_worth_a_notice(const struct membership *m, enum policy_key key)
 static void add_remedy(const struct membership *m, enum policy_key key, struct text *text)
 {
     const uint16_t command_level = key == POLICY_MAX_LAG ? LEVEL_0_5 : LEVEL_0_6;
+    const char *conflict = state_policy_conflict(&m->state, key, m->files.own.value[key]);
     if (exceeds_replicas(m, key)) {
         text_add(text, "edit the file, or add replicas with torc bucket change");
+    } else if (conflict != NULL && m->state.policy.is_stored) {
+        text_add(text, conflict);
     } else if (policy_rows[key].subcommand != NULL && m->state.level >= command_level) {
         text_format(text, "edit the file, or run torc cluster %s ", policy_rows[key].subcommand);
         add_value(text, key, m->files.own.value[key]);
-    } else if (key == POLICY_MAX_LAG) {
+    } else if (key == POLICY_MAX_LAG || key == POLICY_LAG_COPIES) {
         text_add(text, "it waits for torc upgrade finish");
     } else {
         text_add(text, "give all members' files the same value, and restart those that you edit");

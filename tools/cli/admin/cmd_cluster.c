@@ -158,6 +158,17 @@ static int run_min_members(struct cli *cli)
     return set(cli, WIRE_VERB_MIN_MEMBERS, count, success);
 }
 
+static int run_lag_copies(struct cli *cli)
+{
+    if (strcmp(cli->argument[0], "1") == 0)
+        return set(cli, WIRE_VERB_LAG_COPIES, 1,
+            "lag_copies is 1: if max_lag is on, a replica goes on alone when the other one lags");
+    if (strcmp(cli->argument[0], "2") == 0)
+        return set(cli, WIRE_VERB_LAG_COPIES, 2,
+            "lag_copies is 2: writes go on without a member that lags only if two copies remain");
+    return CLI_FAIL(cli, CLI_USAGE, "lag-copies: expected 1 or 2");
+}
+
 /* ---- the verb ---- */
 
 static int run_clear(struct cli *cli)
@@ -200,6 +211,10 @@ static const struct cli_subcommand subcommands[] = {
     {"max-lag", "TIME", "", run_max_lag, 0,
         "sets how long writes wait for a member that lags: a time such as 10ms, auto, or off. It "
         "takes effect at once, and overrides cluster.max_lag of the nodes' files"},
+    {"lag-copies", "N", "", run_lag_copies, 0,
+        "sets how many copies must remain for writes to go on after max_lag: 2, or 1 for a pair "
+        "that is to fail over that quickly. It takes effect at once, and overrides "
+        "cluster.lag_copies of the nodes' files"},
     {"min-members", "N", "", run_min_members, 0,
         "sets how many replicas a partition needs to take writes. It takes effect at once, also "
         "while partitions are read-only, and overrides cluster.min_members of the nodes' files"},

@@ -79,6 +79,8 @@ static const char *command_name(enum command_type type)
         return "order";
     case COMMAND_MAX_LAG:
         return "max_lag";
+    case COMMAND_LAG_COPIES:
+        return "lag_copies";
     case COMMAND_LAG:
         return "lag";
     case COMMAND_LOSS_TIME:

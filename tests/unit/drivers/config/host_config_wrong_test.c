@@ -24,7 +24,7 @@
     "session_window, "                                                                             \
     "session_idle, durability, membership, members_max, voters, on_loss, min_members, "            \
     "start_alone, trust_sync, heartbeat, "                                                         \
-    "lease, max_lag, "                                                                             \
+    "lease, max_lag, lag_copies, "                                                                 \
     "voter_away, data_away, form, form_wait, compare_every, transaction_time, members"
 #define SMALLEST                                                                                   \
     "{node: 1, cluster: {name: demo, partitions: 64, members: [{id: 1, name: a, "                  \
@@ -239,6 +239,12 @@ static const struct {
     {6, "  lease: 100ms\n  max_lag: 26ms",
         "t.yaml:7:12: cluster.max_lag: longer than a quarter of the lease; write auto, or make "
         "cluster.lease longer"},
+    {6, "  min_members: 2\n  lag_copies: 1",
+        "t.yaml:7:15: cluster.lag_copies: 1 allows writes with one copy, which cluster.min_members "
+        "forbids; leave one of the two lines out"},
+    {6, "  on_loss: empty\n  lag_copies: 1",
+        "t.yaml:7:15: cluster.lag_copies: with 1 and on_loss empty, a stall of one node and a "
+        "crash of another could erase all data; write on_loss: salvage, or leave this line out"},
     {6, "  max_lag: 2us",
         "t.yaml:6:12: cluster.max_lag: \"2us\" is not valid; expected auto, off, or a duration "
         "from 500us to 15s"},
