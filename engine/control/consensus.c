@@ -146,9 +146,6 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
      * text. */
     if (type != COMMAND_STEPS && type != COMMAND_LOGS && type != COMMAND_DIVIDE)
         info_status_outdated(m);
-    /* What the leader concludes from members' reports also depends on the state. */
-    if (m->result.changed)
-        m->leader.recovered_news = m->leader.cleared_news = true;
     if (m->leader.leading)
         operator_applied(m, entry->index);
 }
@@ -322,7 +319,12 @@ bool consensus_propose(struct membership *m, const void *command)
     if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))
         return false;
     TORC_ASSERT(m->leader.leading);
-    return consensus_event(m, &event) == 0;
+    if (consensus_event(m, &event) == 0)
+        return true;
+    /* Raft takes no command while leadership is being handed over. That may fail, so the decision
+     * has to be made again. */
+    leader_note_input(m);
+    return false;
 }
 
 bool consensus_hears_leader(struct membership *m)

@@ -128,11 +128,12 @@ void files_note(struct membership *m, uint32_t id, const struct wire_fact *fact,
         says.value[key] = fact[key].chain_epoch;
     if (!policy_is_sound(&says) || fact[FACT_OF_RACK].chain_epoch > UINT16_MAX)
         return;
+    if (peer->file_of != peer->incarnation || peer->rack != fact[FACT_OF_RACK].chain_epoch)
+        leader_note_input(m);
     peer->rack = (uint16_t)fact[FACT_OF_RACK].chain_epoch;
     peer->file = says;
     peer->file_of = peer->incarnation;
     m->files.has_news = true;
-    m->leader.addresses_news = 0;
 }
 
 uint16_t files_rack_of(struct membership *m, const struct state_member *member)

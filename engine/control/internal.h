@@ -42,6 +42,29 @@ static inline void note_since(const struct membership *m, uint64_t *since_ns, bo
         *since_ns = membership_now(m);
 }
 
+/*
+ * A number that rises with each input of the leader, and is never 0. A decision that was made at
+ * the current number need not be made again (struct leader_decided).
+ */
+static inline uint64_t leader_inputs(const struct membership *m)
+{
+    return m->state.changes + m->leader.inputs + 1;
+}
+
+/* The same, for a decision that also reads what members say in PRESENT. Those answers are too
+ * frequent to outdate all other decisions. */
+static inline uint64_t leader_inputs_and_answers(const struct membership *m)
+{
+    return leader_inputs(m) + m->counters.present_proven;
+}
+
+/* Call when the leader has stored a report that says something new, or when one of its timers has
+ * run out. A change of the cluster state counts by itself. */
+static inline void leader_note_input(struct membership *m)
+{
+    m->leader.inputs++;
+}
+
 /* True if this node leads, or has a lease. */
 static inline bool is_connected(const struct membership *m)
 {

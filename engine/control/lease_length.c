@@ -51,8 +51,7 @@ void lease_length_await_others(struct membership *m)
 void lease_length_set_pace(struct membership *m)
 {
     uint64_t shortest_ns = m->config.lease_ns;
-    const uint64_t changes = m->state.changes + m->counters.present_proven;
-    if (m->leader.pace_changes == changes)
+    if (m->leader.decided.heartbeats == leader_inputs(m))
         return;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
@@ -63,7 +62,7 @@ void lease_length_set_pace(struct membership *m)
             shortest_ns = earlier(shortest_ns, longest_of(member));
     }
     raft_hurry(m->consensus.raft, (m->config.lease_ns + shortest_ns - 1) / shortest_ns);
-    m->leader.pace_changes = changes;
+    m->leader.decided.heartbeats = leader_inputs(m);
 }
 
 uint64_t lease_length_silence_ns(const struct membership *m, const struct state_member *member)

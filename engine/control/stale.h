@@ -33,7 +33,6 @@ struct stale_survey {
     uint32_t next_held;  /* the place with which its reports as a former member go on */
     uint64_t held_epoch; /* of the ring that its workers had at the last such report */
     /* The leader. */
-    bool has_news;
     uint32_t *covered;            /* by slot: the member has listed all partitions below this one */
     struct surveyed_copy *newest; /* [places] */
 };

@@ -47,7 +47,6 @@ bool stale_survey_follow(struct membership *m)
             stale_survey_begin(m);
         survey->changes = m->state.changes;
         survey->subject = subject;
-        survey->has_news = true;
     }
     return survey->subject != 0;
 }

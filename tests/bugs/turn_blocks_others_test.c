@@ -37,7 +37,7 @@ static struct plan_chain plan_turn(struct world *world, uint32_t place)
     const struct ring_replica *replica = state_replicas(&leader->state, place);
     leader->plan.target[place].member[0] = replica[1].member;
     leader->plan.target[place].member[1] = replica[0].member;
-    leader->plan.planned_changes = 0;
+    leader_note_input(leader);
     return leader->plan.target[place];
 }
 

@@ -240,7 +240,7 @@ static void plan_reversal(const struct scene *scene)
     struct membership *leader = leader_of(scene->world);
     for (unsigned i = 0; i < 3; i++)
         leader->plan.target[0].member[i] = state_replicas(&leader->state, 0)[2 - i].member;
-    leader->plan.planned_changes = 0;
+    leader_note_input(leader);
     world_run(scene->world, 10 * MS);
 }
 
@@ -319,7 +319,7 @@ static void a_pause_ends_when_the_target_changes(void **state)
     pause_unheard(&scene);
     struct membership *leader = leader_of(scene.world);
     leader->plan.target_members++; /* as if the members had changed: the next target is a new one */
-    leader->plan.planned_changes = 0;
+    leader_note_input(leader);
     world_run(scene.world, 10 * MS);
     assert_false(state_is_paused(world_newest(scene.world), 0));
     caller_destroy(scene.caller);

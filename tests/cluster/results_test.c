@@ -142,7 +142,7 @@ static void a_head_stays_until_its_results_are_fetched(void **state)
     const unsigned head = divide_member(world, 0, 0);
     for (unsigned i = 0; i < 3; i++)
         leader->plan.target[0].member[i] = state_replicas(&leader->state, 0)[2 - i].member;
-    leader->plan.planned_changes = 0;
+    leader_note_input(leader);
     world_run(world, 150 * MS);
     assert_int_equal(divide_member(world, 0, 0), head);
     push(1, 100); /* others need not wait until the leader gives up */

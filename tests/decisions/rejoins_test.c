@@ -65,9 +65,8 @@ static void it_is_awaited_for_data_away_or_for_a_whole_split(void **unused)
 {
     (void)unused;
     CASE(wait_long(), waits() && !holders_go_first(m, 0));
-    THEN(m->leader.recovered_news = true, m->plan.planned_changes = 1,
-        waits() && m->plan.planned_changes == 1);
-    CASE(set_chain("AC"), m->plan.planned_changes = 1, waits() && m->plan.planned_changes == 1);
+    THEN(m->leader.inputs = 7, waits() && m->leader.inputs == 7);
+    CASE(set_chain("AC"), waits() && m->leader.inputs == 0);
     CASE(set_chain("AC/DB"), mark_down(D), proposes(COMMAND_JOIN, B));
     THEN(wait_long(), proposes(COMMAND_STRIKE, B));
     CASE(split_chain(), wait_long(), proposes(COMMAND_JOIN, B));
@@ -76,7 +75,7 @@ static void it_is_awaited_for_data_away_or_for_a_whole_split(void **unused)
 static bool looks_again(void)
 {
     (void)holders_propose(m);
-    return m->leader.recovered_news;
+    return m->leader.decided.holders != leader_inputs(m);
 }
 
 static void the_leader_looks_only_while_something_may_follow(void **unused)
@@ -87,9 +86,8 @@ static void the_leader_looks_only_while_something_may_follow(void **unused)
     CASE(isolate(B), member[B].disk = 0, looks_again());
     CASE(isolate(B), split_chain(), looks_again());
     CASE(set_chain("AB"), split_chain(), !looks_again());
-    CASE(m->leader.recovered_news = false, m->stale.has_news = true, waits());
-    CASE(m->leader.recovered_news = false, around.has_survey = true, waits());
-    THEN(m->stale.has_news = true, proposes(COMMAND_JOIN, B));
+    CASE(m->leader.decided.holders = leader_inputs(m), waits());
+    THEN(leader_note_input(m), proposes(COMMAND_JOIN, B));
 }
 
 static void the_command_fits_its_limit_and_the_level(void **unused)

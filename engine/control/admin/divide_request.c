@@ -40,7 +40,7 @@ bool divide_request_answered(struct membership *m, const struct operator_request
         operator_answer(m, to, result.status, result.text);
     } else if (!has_goal || command->goal == m->state.class[number].partitions) {
         return false; /* it sets a size, or stops the divisions */
-    } else if (capacity_is_known(m) && m->plan.planned_changes != 0) {
+    } else if (capacity_is_known(m) && m->leader.decided.plan != 0) {
         const char *fault = divide_fault(m, &m->state.class[number], command -> goal);
         if (fault == NULL)
             return false;

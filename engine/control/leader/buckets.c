@@ -31,7 +31,8 @@ void buckets_note_cleared(struct membership *m, uint16_t slot, const struct wire
         fact->chain_epoch != m->state.chain[place].epoch ||
         state_position(&m->state, place, slot) != 0)
         return;
-    m->leader.cleared_news |= m->leader.cleared[place] != fact->worker;
+    if (m->leader.cleared[place] != fact->worker)
+        leader_note_input(m);
     m->leader.cleared[place] = fact->worker;
 }
 
@@ -47,8 +48,10 @@ static bool frees_class(const struct state *state, const struct ring_bucket *gon
 
 bool buckets_propose_forget(struct membership *m)
 {
-    const struct ring_bucket *gone = m->leader.cleared_news ? first_gone(m) : NULL;
-    m->leader.cleared_news = false;
+    if (m->leader.decided.cleared == leader_inputs(m))
+        return false;
+    m->leader.decided.cleared = leader_inputs(m);
+    const struct ring_bucket *gone = first_gone(m);
     if (gone == NULL)
         return false;
     const struct ring_class *class = state_class(&m->state, gone->class);
@@ -58,7 +61,6 @@ bool buckets_propose_forget(struct membership *m)
     const struct command_bucket cleared = {.head = command_head(COMMAND_BUCKET, 0),
         .what = COMMAND_BUCKET_CLEARED,
         .bucket.id = gone->id};
-    m->leader.cleared_news = true; /* again, if it is not taken now */
     if (frees_class(&m->state, gone))
         return capacity_propose(m, gone->class, QUOTA_UNUSED);
     return consensus_propose(m, &cleared);

@@ -201,7 +201,7 @@ static bool has_able_member(struct membership *m, const struct ring_class *class
 bool capacity_compute(struct membership *m, const struct state_member *members)
 {
     struct capacity *capacity = &m->capacity;
-    capacity->news = 0;
+    m->leader.decided.capacity = 0; /* `members` may not be those of the state */
     capacity->with_spare = capacity->now = UINT32_MAX;
     capacity->fullest = ring_bucket_evicts(&m->state.bucket[0]) ? 0 : quotas_mean_use(m);
     capacity->empties =
@@ -237,10 +237,10 @@ bool capacity_compute(struct membership *m, const struct state_member *members)
 bool capacity_update(struct membership *m)
 {
     struct capacity *capacity = &m->capacity;
-    const uint64_t news = m->state.changes + m->counters.present_proven + 1;
-    if (capacity->news != news || m->plan.planned_changes != m->state.changes) {
+    struct leader_decided *decided = &m->leader.decided;
+    if (decided->capacity != leader_inputs_and_answers(m) || decided->plan != leader_inputs(m)) {
         capacity->known = capacity_compute(m, m->state.member);
-        capacity->news = news;
+        decided->capacity = leader_inputs_and_answers(m);
     }
     return capacity->known;
 }

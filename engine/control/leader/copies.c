@@ -100,5 +100,5 @@ void copies_applied(struct membership *m, bool forced)
     for (uint16_t i = 0; i < m->config.members_max; i++)
         m->leader.forced[i] = (m->leader.forced[i] || forced) && is_drained(&m->state.member[i]);
     if (forced)
-        m->plan.planned_changes = 0; /* the command may have changed nothing in the state */
+        leader_note_input(m); /* the command may have changed nothing in the state */
 }

@@ -247,7 +247,7 @@ static void comparison_end(
         digests->summing[comparison->member[i].slot] &=
             ~(UINT64_C(1) << comparison->member[i].worker);
     if (digests->chain[comparison->place].is_pinned)
-        m->plan.planned_changes = 0; /* the plan may have a step for this chain */
+        leader_note_input(m); /* the plan may have a step for this chain */
     digests->chain[comparison->place].is_pinned = false;
     note_outcome(m, comparison->place, outcome);
     *comparison = digests->running[--digests->count];

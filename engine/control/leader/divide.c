@@ -431,10 +431,10 @@ bool divide_propose_next(struct membership *m)
         return true;
     if (TORC_LIKELY(m->state.division.goal == 0 && known->placed_epoch == 0) ||
         m->state.division.phase != RING_DIVISION_NONE || !leader_plan_is_done(m) ||
-        (known->looked == m->state.changes + 1 &&
+        (m->leader.decided.division == leader_inputs(m) &&
             membership_now(m) < known->looked_ns + LOOK_AGAIN_NS))
         return false;
-    known->looked = m->state.changes + 1;
+    m->leader.decided.division = leader_inputs(m);
     known->looked_ns = membership_now(m);
     const uint32_t place = m->state.division.goal != 0 ? next_parent(m, &why) : RING_NO_PLACE;
     if (place != RING_NO_PLACE)

@@ -19,7 +19,6 @@ static const uint8_t unfit_to_join = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED | WIR
 void holders_begin(struct membership *m)
 {
     memset(m->leader.awaited_ns, 0, sizeof *m->leader.awaited_ns * m->state.places_max);
-    m->leader.recovered_news = true;
 }
 
 /* The slot of a former member that is to join a chain that serves, or STATE_NO_SLOT. */
@@ -55,7 +54,7 @@ static void update_wait(struct membership *m, uint32_t place)
         membership_now(m) - *since_ns < m->config.data_away_ns)
         return;
     *since_ns = OVERDUE;
-    m->plan.planned_changes = 0;
+    leader_note_input(m);
 }
 
 static struct continuation step_for(uint8_t step, uint16_t slot, uint8_t worker)
@@ -100,7 +99,7 @@ static struct continuation next_step(struct membership *m, uint32_t place)
 
 bool holders_propose(struct membership *m)
 {
-    if (!m->leader.recovered_news && !(stale_survey_follow(m) && m->stale.has_news))
+    if (m->leader.decided.holders == leader_inputs(m))
         return false;
     struct steps steps = {.m = m};
     struct command_logs logs = {.epoch = m->state.epoch};
@@ -115,9 +114,9 @@ bool holders_propose(struct membership *m)
         logs.log[steps.count].last = next.with.number;
         steps_add(&steps, next.step, p, next.with.slot, next.with.worker);
     }
-    /* The news stays until nothing follows from it, since Raft may refuse the command. */
-    m->leader.recovered_news = steps.count > 0 || is_any_awaited;
-    m->stale.has_news = false;
+    /* The wait for a former member also ends with time. */
+    if (steps.count == 0 && !is_any_awaited)
+        m->leader.decided.holders = leader_inputs(m);
     if (steps.count == 0 || m->state.level < LEVEL_0_3)
         return steps_propose(&steps);
     logs.head = command_head(COMMAND_LOGS, steps.count);

@@ -139,7 +139,7 @@ void isolated_note_choice(struct membership *m, bool is_look)
         isolation->widespread_looks = WIDESPREAD_LOOKS + 1;
     const uint64_t bars = hash_of_bars(m);
     if (isolation->bars != bars)
-        m->plan.planned_changes = 0;
+        leader_note_input(m);
     isolation->bars = bars;
 }
 

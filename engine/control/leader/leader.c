@@ -14,10 +14,9 @@ void leader_begin(struct membership *m)
     TORC_ASSERT(!m->leader.leading && raft_role(m->consensus.raft) == RAFT_LEADER);
     lease_book_lead(&m->leader.leases);
     m->leader.leases_awaited = false;
-    m->leader.pace_changes = m->leader.addresses_news = m->leader.voters_news = 0;
+    m->leader.decided = (struct leader_decided){0};
     m->leader.since_ns = membership_now(m);
     memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_max);
-    m->leader.emptied_looked = false;
     memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
     m->consensus.inflight = 0;
     m->leader.facts = 0;
@@ -25,9 +24,8 @@ void leader_begin(struct membership *m)
     for (uint16_t i = 0; i < m->peers.count; i++)
         m->peers.list[i].kept = (struct peer_kept){0};
     m->plan.target_members = m->plan.shown.members = 0;
-    m->plan.planned_changes = 0;
     m->pace = (struct pace){.seen_ns = membership_now(m)};
-    m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;
+    m->capacity.lacks_ns = m->capacity.asked_ns = 0;
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
     memset(m->leader.forced, 0, sizeof *m->leader.forced * m->config.members_max);
     clock_vote_begin(m);

@@ -119,11 +119,7 @@ bool steps_propose(struct steps *steps)
     const struct command_steps first = {
         .head = command_head(COMMAND_STEPS, steps->count), .epoch = steps->m->state.epoch};
     memcpy(steps->command, &first, sizeof first);
-    if (consensus_propose(steps->m, steps->command))
-        return true;
-    /* Raft takes none while leadership is being handed over, which may fail. */
-    steps->m->plan.planned_changes = steps->m->leader.leave_changes = 0;
-    return false;
+    return consensus_propose(steps->m, steps->command);
 }
 
 /* True if the members that stay in the chain have answered since the leaver gave it up. Otherwise
@@ -589,10 +585,10 @@ static bool steps_of_plan(struct membership *m)
         m->plan.shown.members = 0;
     }
     m->plan.target_members = members;
-    m->plan.planned_changes = m->state.changes;
+    m->leader.decided.plan = leader_inputs(m);
     m->plan.planned_memory = memory_verdicts(m);
     /* The target may have changed: other chains need a pause now, and paused ones may need none. */
-    m->leader.order.due_ns = m->leader.order.looked = 0;
+    m->leader.order.due_ns = m->leader.decided.pauses = 0;
     quotas_begin_plan(&steps);
     isolated_drop_joiners(&steps);
     for (uint16_t i = 0; i < m->state.classes; i++)
@@ -612,7 +608,7 @@ static bool steps_of_plan(struct membership *m)
 bool leader_plan_is_done(const struct membership *m)
 {
     return m->leader.leading && m->consensus.inflight == 0 && m->leader.facts == 0 &&
-           m->leader.order.paused_ns == 0 && m->plan.planned_changes == m->state.changes;
+           m->leader.order.paused_ns == 0 && m->leader.decided.plan == leader_inputs(m);
 }
 
 bool leader_plan_chains(struct membership *m)
@@ -632,8 +628,8 @@ bool leader_plan_chains(struct membership *m)
     if (membership_now(m) - m->leader.since_ns < PLAN_HEARTBEATS * m->config.heartbeat_ns)
         return false;
     const bool is_planned =
-        m->plan.planned_changes == m->state.changes && m->plan.planned_memory == memory_verdicts(m);
+        m->leader.decided.plan == leader_inputs(m) && m->plan.planned_memory == memory_verdicts(m);
     if (!is_planned && steps_of_plan(m))
         return true;
-    return m->plan.planned_changes == m->state.changes && order_propose_pause(m);
+    return m->leader.decided.plan == leader_inputs(m) && order_propose_pause(m);
 }

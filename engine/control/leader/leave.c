@@ -116,7 +116,7 @@ void leave_note(struct membership *m, uint32_t id)
     if (m->leader.leaving[slot] == incarnation)
         return;
     m->leader.leaving[slot] = incarnation;
-    m->leader.leave_changes = m->plan.planned_changes = UINT64_MAX; /* the plan changes with it */
+    leader_note_input(m);
 }
 
 void leave_forget(struct membership *m, uint16_t slot)
@@ -124,7 +124,7 @@ void leave_forget(struct membership *m, uint16_t slot)
     if (!leave_is_noted(m, slot))
         return;
     m->leader.leaving[slot] = 0;
-    m->plan.planned_changes = UINT64_MAX;
+    leader_note_input(m);
 }
 
 bool leave_is_noted(const struct membership *m, uint16_t slot)
@@ -137,9 +137,9 @@ void leave_steps(struct steps *steps)
 {
     struct membership *m = steps->m;
     const struct state *state = &m->state;
-    if (m->leader.leave_changes == state->changes)
+    if (m->leader.decided.leaves == leader_inputs(m))
         return;
-    m->leader.leave_changes = state->changes;
+    m->leader.decided.leaves = leader_inputs(m);
     for (uint16_t slot = 0; slot < state->slots; slot++) {
         if (!leave_is_noted(m, slot))
             continue;

@@ -43,8 +43,9 @@ void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
         hold(m, place, m->config.lease_ns);
     } else if (state_is_paused(state, place) && fact->chain_epoch == state->chain[place].epoch &&
                state_position(state, place, state_slot(state, id)) == 0) {
+        if (!order_is_drained(m, place))
+            leader_note_input(m);
         m->leader.order.chain[place].drained = fact->chain_epoch;
-        m->leader.order.looked = 0;
     }
 }
 
@@ -92,7 +93,7 @@ bool order_propose_end(struct membership *m)
     struct leader_order *order = &m->leader.order;
     const bool is_late =
         order->paused_ns != 0 && membership_now(m) - order->paused_ns > pause_max_ns(m);
-    if (order->looked == m->state.changes && !is_late)
+    if (m->leader.decided.pauses == leader_inputs(m) && !is_late)
         return false;
     struct command_order command;
     unsigned count = 0;
@@ -113,7 +114,8 @@ bool order_propose_end(struct membership *m)
         }
     }
     note_since(m, &order->paused_ns, is_any_paused);
-    order->looked = count == 0 ? m->state.changes : 0;
+    if (count == 0)
+        m->leader.decided.pauses = leader_inputs(m);
     command.head = command_head(COMMAND_ORDER, count);
     return count != 0 && consensus_propose(m, &command);
 }

@@ -126,7 +126,7 @@ bool quotas_propose(struct membership *m)
     follow_state(m);
     if (quotas->joins_wait && membership_now(m) >= quotas->replan_ns) {
         quotas->joins_wait = false;
-        m->plan.planned_changes = 0;
+        leader_note_input(m);
     }
     if (!quotas->has_news ||
         (!quotas->has_own && !quotas->is_wanted && !quotas->lending.lacks_shares) ||

@@ -82,8 +82,10 @@ static struct recovered_chain *kept_for(
         return NULL;
     struct recovered_chain *kept = kept_find(m, partition, slot);
     if (kept == NULL && (is_held || fact->what == WIRE_FACT_KEPT) &&
-        (kept = kept_spare(m, partition)) != NULL)
+        (kept = kept_spare(m, partition)) != NULL) {
         *kept = (struct recovered_chain){.incarnation = incarnation, .slot = slot};
+        leader_note_input(m);
+    }
     return kept;
 }
 
@@ -105,9 +107,16 @@ void recovered_note_held(struct membership *m, uint32_t id, const struct wire_fa
     kept->committed = fact[3].chain_epoch;
     if ((fact->suspect & WIRE_KEPT_AHEAD) != 0)
         kept->ahead_of = m->state.chain[partition].resumed.epoch;
-    m->leader.recovered_news |= is_news;
-    if (is_news && !holders_go_first(m, partition))
-        m->plan.planned_changes = 0; /* the plan's join may have waited for it */
+    if (is_news)
+        leader_note_input(m);
+}
+
+static bool says_the_same(const struct recovered_chain *one, const struct recovered_chain *other)
+{
+    return one->last == other->last && one->last_epoch == other->last_epoch &&
+           one->committed == other->committed && one->ahead_of == other->ahead_of &&
+           one->worker == other->worker && one->suspect == other->suspect &&
+           one->has_epoch == other->has_epoch && one->has_commit == other->has_commit;
 }
 
 void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
@@ -116,6 +125,7 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
     struct recovered_chain *kept = kept_for(m, id, partition, fact);
     if (kept == NULL)
         return;
+    const struct recovered_chain before = *kept;
     if (fact->what == WIRE_FACT_KEPT_EPOCH) {
         kept->last_epoch = fact->chain_epoch;
         kept->has_epoch = true;
@@ -129,8 +139,8 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
         if ((fact->suspect & WIRE_KEPT_AHEAD) != 0)
             kept->ahead_of = m->state.chain[partition].resumed.epoch;
     }
-    m->leader.recovered_news |=
-        state_awaits_log(&m->state, partition, kept->slot) || kept->ahead_of != 0;
+    if (!says_the_same(kept, &before))
+        leader_note_input(m);
 }
 
 uint8_t recovered_worker(
@@ -160,7 +170,7 @@ void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uin
     if (kept->heartbeats == REPORT_HEARTBEATS || peer->epoch < kept->epoch)
         return;
     if (++kept->heartbeats == REPORT_HEARTBEATS)
-        m->plan.planned_changes = 0; /* it may join its chains now */
+        leader_note_input(m); /* it may join its chains now */
 }
 
 void recovered_expect(struct membership *m, uint16_t slot)

@@ -55,13 +55,16 @@ void revive_note_page(struct membership *m, uint32_t id, const struct wire_fact 
             stale_survey_begin(m); /* the second best copy was not kept */
             return;
         }
-        if (is_better(&copy, &newest->copy))
+        if (is_better(&copy, &newest->copy)) {
             *newest = (struct surveyed_copy){copy, slot};
+            leader_note_input(m);
+        }
     }
     if (from <= survey->covered[slot] && until > survey->covered[slot] &&
-        next->what != WIRE_FACT_COPY)
+        next->what != WIRE_FACT_COPY) {
         survey->covered[slot] = until;
-    survey->has_news = true;
+        leader_note_input(m);
+    }
 }
 
 /* ---- what is known of a chain ---- */

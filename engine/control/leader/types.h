@@ -53,10 +53,9 @@ struct leader_division {
     uint32_t reported;     /* bit of each position that has done its phase */
     uint16_t share;        /* the child's, as they report it */
     uint64_t placed_epoch; /* older rings may have other places */
-    uint64_t looked;       /* state.changes + 1 for which no division or move was found */
-    uint64_t looked_ns;
-    uint64_t uneven;     /* how unevenly workers were loaded before the last move; 0: none was */
-    uint64_t uneven_for; /* plan.target_members at that time */
+    uint64_t looked_ns;    /* when no division or move was last found */
+    uint64_t uneven;       /* how unevenly workers were loaded before the last move; 0: none was */
+    uint64_t uneven_for;   /* plan.target_members at that time */
     uint32_t moved_place, moved_id;   /* the replica that left its worker in that move */
     uint64_t large_ns;                /* since when heads report large partitions; 0: none has */
     uint32_t largest, largest_blocks; /* place and size of the largest that can be divided */
@@ -70,7 +69,6 @@ struct order_chain {
 struct leader_order {
     struct order_chain *chain; /* [places] */
     uint64_t paused_ns;        /* since when some chains are paused; 0: none is */
-    uint64_t looked; /* state.changes when those were last looked at; 0: a report has come */
     uint64_t due_ns; /* when to look for chains that are out of order; UINT64_MAX: after a plan */
 };
 
@@ -87,31 +85,45 @@ struct handover {
     struct back_off leads; /* this node's terms as leader; it outlasts them */
 };
 
+/*
+ * Most decisions read all chains, which is too much for every step. So each remembers the value of
+ * leader_inputs at which it was made, and is made again once that has changed. 0: this leader has
+ * not made it yet.
+ */
+struct leader_decided {
+    uint64_t heartbeats; /* their pace (lease_length.c) */
+    uint64_t addresses;  /* no member has another address or rack */
+    uint64_t voters;     /* Raft's members need no change */
+    uint64_t emptied;    /* which drained members hold nothing */
+    uint64_t capacity;
+    uint64_t pauses;   /* no paused chain can go on */
+    uint64_t holders;  /* no chain that is not writable can take a step */
+    uint64_t leaves;   /* the steps of members that are about to stop */
+    uint64_t plan;     /* the steps towards the target */
+    uint64_t cleared;  /* no removed bucket can be forgotten */
+    uint64_t division; /* the next split, or move to another worker */
+};
+
 /* Arrays by slot are [members_max]. */
 struct leader {
+    uint64_t inputs; /* calls of leader_note_input */
+    struct leader_decided decided;
     bool leading;
     bool leases_awaited; /* `leases` has those that earlier leaders may have granted */
     struct lease_book leases;
-    uint64_t since_ns;        /* when this node began to lead */
-    uint64_t reached_at_ns;   /* when reached_step runs next */
-    uint64_t pace_changes;    /* changes and answers when heartbeats were last paced */
-    uint64_t addresses_news;  /* at which no member had another address or rack; 0: not known */
-    uint64_t voters_news;     /* at which Raft's members needed no change; 0: not known */
-    uint64_t *down_since_ns;  /* by slot, as this leader saw it; 0: not down */
-    uint64_t *emptied_ns;     /* by slot: since when a drained member holds nothing */
-    bool emptied_looked;      /* this leader has filled in emptied_ns, */
-    uint64_t emptied_changes; /* the last time at this state.changes */
+    uint64_t since_ns;       /* when this node began to lead */
+    uint64_t reached_at_ns;  /* when reached_step runs next */
+    uint64_t *down_since_ns; /* by slot, as this leader saw it; 0: not down */
+    uint64_t *emptied_ns;    /* by slot: since when a drained member holds nothing */
     struct survivors_check survivors[DEPARTURES];
-    uint32_t era;           /* the highest that a member has reported */
-    uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
-    uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
-    uint64_t *prepared;     /* by slot: the newest settings_epoch that it has prepared for */
-    bool *forced;           /* by slot: an operator lets its drain go on to one copy */
-    uint64_t leave_changes; /* state.changes for which their steps were made */
+    uint32_t era;        /* the highest that a member has reported */
+    uint64_t parting_ns; /* since when a voter is to go; 0: none is */
+    uint64_t *leaving;   /* by slot: the incarnation that is about to stop; 0: none */
+    uint64_t *prepared;  /* by slot: the newest settings_epoch that it has prepared for */
+    bool *forced;        /* by slot: an operator lets its drain go on to one copy */
     struct chain_fact fact[CHAIN_FACTS_MAX];
     uint32_t facts;
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
-    bool cleared_news; /* `cleared` or the state has changed since it was checked */
     uint64_t class_used_ns[RING_CLASSES_MAX]; /* when a request last concerned it (retire.c) */
     struct recovered_chain *recovered;        /* [places * state.stride] */
     uint64_t *awaited_ns; /* [places] since when a former member is to join (holders.c); or 0 */
@@ -119,7 +131,6 @@ struct leader {
     struct leader_division division;
     struct leader_order order;
     struct handover handover;
-    bool recovered_news; /* a holder has reported, or the state has changed */
 };
 
 /* Numbers that change with the members that may hold replicas, and their capacities. */
@@ -129,11 +140,10 @@ struct plan_usable {
 
 /* The leader's plan of chains (leader_chains.c). */
 struct chain_plan {
-    uint64_t planned_changes; /* state.changes that it was made for, */
-    uint8_t planned_memory;   /* and memory_verdicts */
-    uint64_t target_members;  /* a number for the members that the target was made for */
-    uint64_t first_layouts;   /* bit of each class whose target is its first layout */
-    bool first_layout_waits;  /* for a join, in one of these classes */
+    uint8_t planned_memory;  /* memory_verdicts when it was made */
+    uint64_t target_members; /* a number for the members that the target was made for */
+    uint64_t first_layouts;  /* bit of each class whose target is its first layout */
+    bool first_layout_waits; /* for a join, in one of these classes */
     struct plan_usable usable;
     struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
     struct plan_member *member; /* by slot */
@@ -188,7 +198,6 @@ struct capacity {
         *member;     /* [members_max] memory for class 0; no workers: it gets no replicas */
     uint32_t *share; /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
                         member may hold */
-    uint64_t news;   /* changes of the state and answers of peers when this was computed */
     bool known;      /* every member that is up has reported its memory */
     bool empties;    /* a drained member still has a replica, or a chain waits for memory */
     bool complete;   /* no member is down, so none will bring more memory */

@@ -161,10 +161,11 @@ static bool voters_forget(struct membership *m)
  * that it finds. This reads all chains, so it is done only after a change. */
 static void look_who_is_empty(struct membership *m)
 {
-    if (m->leader.emptied_looked && m->leader.emptied_changes == m->state.changes)
+    if (m->leader.decided.emptied == leader_inputs(m))
         return;
     uint32_t replicas[TORC_NODES_MAX];
-    m->leader.emptied_changes = m->state.changes;
+    const bool has_looked = m->leader.decided.emptied != 0;
+    m->leader.decided.emptied = leader_inputs(m);
     state_count_replicas(&m->state, replicas);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
@@ -172,9 +173,8 @@ static void look_who_is_empty(struct membership *m)
         if (member->state == STATE_FREE || (member->flags & STATE_DRAINING) == 0 || replicas[i] > 0)
             *since_ns = 0;
         else if (*since_ns == 0)
-            *since_ns = m->leader.emptied_looked ? membership_now(m) + i : m->leader.since_ns;
+            *since_ns = has_looked ? membership_now(m) + i : m->leader.since_ns;
     }
-    m->leader.emptied_looked = true;
 }
 
 /* Returns the slot of Raft's member if it is a learner that could get a vote at once. */
@@ -386,12 +386,13 @@ static bool is_settled(const struct membership *m)
 
 void voters_propose(struct membership *m)
 {
-    const uint64_t news = raft_last(m->consensus.raft) + m->consensus.applied;
-    if (!m->state.formed || m->leader.voters_news == news)
+    /* A change of Raft's members leaves the cluster state as it is. */
+    const uint64_t inputs = leader_inputs(m) + raft_last(m->consensus.raft) + m->consensus.applied;
+    if (!m->state.formed || m->leader.decided.voters == inputs)
         return;
     const bool is_quiet = is_settled(m);
     if (m->consensus.inflight == 0 && is_quiet)
-        m->leader.voters_news = news;
+        m->leader.decided.voters = inputs;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         note_since(m, &m->isolation.record[i].diskless_ns, is_isolated_for_its_disk(member));

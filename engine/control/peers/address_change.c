@@ -59,10 +59,11 @@ void address_resolved(struct membership *m, uint32_t id, uint32_t ip, const stru
     struct ring_member *configured = &control->member[ring_member_by_id(control->config.plan, id)];
     struct peer *peer = peer_find(m, id);
     TORC_ASSERT(configured->is_named && !ip_is_none(ip) && ipv6_fits(ip, ipv6));
+    if (configured->address.ip != ip)
+        leader_note_input(m);
     configured->address.ip = ip;
     configured->ipv6 = *ipv6;
     address_book_add(configured->address, ipv6);
-    m->leader.addresses_news = 0;
     if (peer != NULL && peer->incarnation == 0)
         peer->address = configured->address;
 }
@@ -334,8 +335,7 @@ static bool was_found_elsewhere(struct membership *m, const struct state_member 
  * change that. */
 bool address_propose(struct membership *m)
 {
-    const uint64_t news = m->consensus.applied + m->counters.present_proven;
-    if (m->leader.addresses_news == news)
+    if (m->leader.decided.addresses == leader_inputs_and_answers(m))
         return false;
     uint8_t command[COMMAND_BYTES];
     struct moves moves = {0};
@@ -353,7 +353,8 @@ bool address_propose(struct membership *m)
         if (moves_add(m, &more, member, &to))
             moves = more;
     }
-    m->leader.addresses_news = is_settled ? news : 0;
+    if (is_settled)
+        m->leader.decided.addresses = leader_inputs_and_answers(m);
     if (moves.count == 0)
         return false;
     moves_write(&m->state, &moves, command);

@@ -20,15 +20,12 @@ void caches_begin(struct run *run)
  * next split, and a plan that waits for the use of memory to change. */
 static void drop_caches(struct membership *m)
 {
-    struct leader *leader = &m->leader;
-    leader->pace_changes = leader->addresses_news = leader->voters_news = 0;
-    leader->emptied_changes = leader->leave_changes = leader->order.looked = 0;
-    leader->cleared_news = leader->recovered_news = m->stale.has_news = true;
-    m->capacity.news = 0;
+    struct leader_decided *decided = &m->leader.decided;
+    decided->division += decided->division == leader_inputs(m);
+    decided->plan += decided->plan == leader_inputs(m) && m->quotas.joins_wait;
+    leader_note_input(m);
     if (membership_now(m) >= m->quotas.look_ns)
         m->quotas.changes = 0;
-    if (!m->quotas.joins_wait)
-        m->plan.planned_changes = 0;
 }
 
 static bool may_propose(const struct membership *m)

@@ -231,7 +231,7 @@ static void a_class_needs_memory_on_the_members(void **state)
         live->capacity.member[i].slots = 9; /* just enough for class 0 */
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
     assert_non_null(strstr(why, "set memory.partitions to 4 "));
-    live->capacity.news = 0; /* it looks at the members again */
+    leader_note_input(live); /* it looks at the members again */
     assert_int_equal(class_choose(live, &wanted, "other", &number, &why), CLASS_REFUSED);
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_PENDING);
     assert_null(why);
@@ -436,7 +436,7 @@ static void a_class_on_one_member_does_not_keep_other_heads_uneven(void **state)
     (void)SIM_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);
     struct membership *m = sim->node[0].control->membership;
     m->config.slots += SIM_MORE;
-    m->capacity.news = 0; /* it looks at the members again */
+    leader_note_input(m); /* it looks at the members again */
     (void)SIM_UNTIL(sim, class_choose(m, &wanted, "kv", &number, &why) != CLASS_PENDING, 1000 * MS);
     assert_int_equal(m->state.classes, 2);
     add(sim, 1);
