@@ -22,7 +22,6 @@
 #include "bench/lockstep.h"
 #include "drivers/host/threads/worker.h"
 #include "drivers/net/socket/socket.h"
-#include "engine/shared/publish.h"
 #include "lib/client/client_host.h"
 
 #define NODES      3u
@@ -114,7 +113,6 @@ static struct torc_client *start(void)
     lockstep_create(&cluster);
     for (uint32_t i = 0; i < NODES; i++)
         worker[i].engine = cluster.node[i];
-    ring_reader_register();
     while (!lockstep_serves(&cluster))
         step_workers(SECOND_NS / 1000);
     for (uint32_t i = 0; i < 400; i++) /* until all have leases */

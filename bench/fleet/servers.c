@@ -190,6 +190,7 @@ static void worker_turn(struct thread *thread)
         ring != NULL && ring->revision != node->worker[worker->number]->revision;
     const struct meter start = has_new_ring ? meter_start() : (struct meter){0};
     node_worker_step(node, worker->number, &burst);
+    node_seal_accounts(node, thread->seal.seal);
     thread_send(thread, &burst, has_new_ring ? meter_stop(start, &tally.worker_rings) : 0);
 
     disk_ask(worker);

@@ -181,9 +181,6 @@ void host_port_tick(struct torc_node *node);
 
 /* watch.c: control's thread, whose argument is the node. Ends once stop_control is set. */
 void *host_control_main(void *argument);
-/* ring_retire for control, which is a reader of RCU only during this call. */
-void host_ring_retire(
-    struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 /* For how long the slowest thread of a running node, control or a worker, has begun no step. */
 uint64_t host_still_ns(const struct torc_node *node);
 

@@ -15,7 +15,6 @@
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/control/report/conditions.h"
-#include "engine/shared/publish.h"
 #include "engine/wire/messages.h"
 
 #define DRAIN_POLL_NS 1000000u
@@ -289,8 +288,6 @@ static void end_threads(struct torc_node *node)
     if (node->control_running)
         pthread_join(node->control, NULL);
     node->control_running = false;
-    if (!node->program.polls)
-        ring_retire_barrier();
 }
 
 static int start_threads(struct torc_node *node, char *error, size_t error_bytes)
@@ -377,7 +374,6 @@ static void configure_engine(struct torc_node *node)
     const uint32_t carried = node->port.net->packet_bytes & ~(WIRE_ALIGN - 1);
     config->packet_bytes = carried < longest ? carried : longest;
     config->receive_packets = node->port.receive_packets;
-    config->retire = !node->program.polls ? host_ring_retire : NULL;
     host_services_config(node, config);
     host_data_dir_config(node);
     node_config_defaults(config);

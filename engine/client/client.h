@@ -278,6 +278,7 @@ int client_core_admin_at(struct client_core *core, struct torc_addr to, uint64_t
     X(moved, "calls in flight that went to other nodes because the ring changed")                  \
     X(rings, "rings received and used")                                                            \
     X(ring_fetches, "times the ring was requested")                                                \
+    X(ring_refetches, "times the whole ring was requested, since its changes did not fit")         \
     X(ring_same, "times the ring was still the same")                                              \
     X(ring_bad, "ring images that were damaged or too large")                                      \
     X(ring_old, "rings older than the one in use, or of another cluster")                          \

@@ -102,9 +102,10 @@ struct client_core {
     void *ring_memory[2];
     size_t ring_capacity;
     uint32_t ring_used;             /* index of the one in use */
-    uint32_t ring_crc;              /* of the image in use */
+    uint32_t ring_crc;              /* of the image or delta that brought it */
     uint32_t ring_image;            /* its bytes */
     uint32_t ring_head_crc;         /* that the image names itself */
+    uint32_t ring_digest;           /* as a delta names it */
     uint64_t ring_next_ns;          /* earliest time of the next fetch */
     uint64_t ring_reported_ns;      /* the same, if ring_reporter has reported a newer ring */
     struct torc_addr ring_reporter; /* control of that node; port 0: none since the last fetch */
@@ -673,6 +674,8 @@ uint64_t client_ring_due(const struct client_core *core);
 void client_ring_adopt(struct client_core *core);
 /* Makes a ring the one in use, in a core without calls or sessions. */
 void client_ring_resume(struct client_core *core, struct ring *ring);
+/* Call if the fetched delta does not fit. Asks the same node for its whole ring. */
+void client_ring_refetch(struct client_core *core);
 void client_ring_too_large(struct client_core *core);
 
 #endif

@@ -191,6 +191,7 @@ void client_core_restart(struct client_core *core, const struct client_config *c
     core->now_ns = old.now_ns;
     core->ring_image = old.ring_image;
     core->ring_crc = old.ring_crc;
+    core->ring_digest = old.ring_digest;
     core->ring_head_crc = old.ring_head_crc;
     core->history.formers = old.history.formers;
     core->aliases = old.aliases;

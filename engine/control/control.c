@@ -7,6 +7,7 @@
 #include "engine/control/admin/admin.h"
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
+#include "engine/ring/delta.h"
 
 /* The largest ring that there may be. */
 static struct ring_spec control_largest(const struct control_config *config)
@@ -51,11 +52,13 @@ struct control *control_create(
     control_tell(control, TORC_NODE_STARTING, "", "starting");
     control->member = ARENA_ARRAY(arena, struct ring_member, plan->members);
     for (unsigned i = 0; i < CONTROL_RINGS; i++)
-        control->ring[i].memory = arena_take(arena, ring_bytes(&largest));
+        control->ring_memory[i] = arena_take(arena, ring_bytes(&largest));
     control->image_capacity = (uint32_t)ring_image_bytes_max(
         largest.members, largest.partitions, (uint8_t)largest.replicas);
     for (unsigned i = 0; i < CONTROL_IMAGES; i++)
         control->image[i].bytes = arena_take(arena, control->image_capacity);
+    ring_deltas_init(&control->deltas, arena, (uint32_t)ring_bytes(&largest));
+    TORC_ASSERT(control->deltas.capacity >= ring_delta_bytes_max(control->image_capacity));
     control->stats_capacity = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
                               CONTROL_STATS_CLASS * RING_CLASSES_MAX +
                               worker_stats_bytes() * plan->member[control->self].workers;

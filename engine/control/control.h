@@ -16,10 +16,11 @@
 #include "engine/control/admin/audit.h"
 #include "engine/control/membership.h"
 #include "engine/control/report/health.h"
+#include "engine/control/report/ring_deltas.h"
 #include "engine/seal/seal.h"
 #include "engine/shared/shared.h"
 
-#define CONTROL_RINGS           3u /* the current one, and those that workers may still read */
+#define CONTROL_RINGS           2u /* the current one, and the one before or after it */
 #define CONTROL_TROUBLE_BYTES   1024u
 #define CONTROL_STATS_FRESH_NS  100000000u /* stats younger than this are not made anew */
 #define CONTROL_STATS_COMMON    16384u
@@ -82,8 +83,6 @@ struct control_config {
     bool first_is_alone;                        /* no other can have buckets beside it */
     bool first_keeps_all;                       /* it cannot evict keys */
     struct control_service service[WIRE_SERVICES];
-    void (*retire)(
-        struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 };
 
 /* A node has memory for so many partitions beside those that its configuration names. */
@@ -94,12 +93,6 @@ static inline uint32_t control_places(const struct control_config *config)
 {
     return config->places > config->spec.partitions ? config->places : config->spec.partitions;
 }
-
-/* A ring's memory and whether it can be built in again. */
-struct control_ring {
-    void *memory;
-    uint64_t busy; /* 1: published or not yet released; cleared by whatever thread releases it */
-};
 
 /* A ring as clients fetch it (ring_image.c). */
 #define CONTROL_IMAGES 4u
@@ -123,13 +116,14 @@ struct control {
     uint16_t self;
     uint64_t cluster;
     struct ring_member *member; /* as in the configuration */
-    struct control_ring ring[CONTROL_RINGS];
+    void *ring_memory[CONTROL_RINGS];
     struct ring *current; /* published */
     struct ring *old;     /* unpublished, not yet adopted away by every worker */
     uint64_t revision;
     struct control_image image[CONTROL_IMAGES];
     uint8_t image_newest; /* of these */
     uint32_t image_capacity;
+    struct ring_deltas deltas;
     char *stats; /* text, as of stats_ns */
     uint32_t stats_bytes;
     uint32_t stats_capacity;

@@ -23,6 +23,6 @@ engine_sources += files('leader/safe_stop.c', 'leader/try_leave.c')
 engine_sources += files('report/conditions.c', 'report/events.c', 'report/progress.c', 'report/readiness.c')
 engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/health.c', 'report/info.c',
   'report/recovery_text.c',
-  'report/ring_image.c', 'report/settings_text.c',
+  'report/ring_deltas.c', 'report/ring_image.c', 'report/settings_text.c',
   'report/staged_text.c', 'report/stats.c', 'report/status.c', 'report/transfers_text.c',
   'report/top.c', 'report/usage.c')

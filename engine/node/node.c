@@ -136,8 +136,7 @@ static struct control_config node_control_config(const struct node_config *confi
         .fixed_hash = config->fixed_hash,
         .packet_bytes = config->packet_bytes,
         .present_interval_ns = config->present_interval_ns,
-        .logs = node_keeps_logs(config),
-        .retire = config->retire};
+        .logs = node_keeps_logs(config)};
     made.first_service = config->service != NULL ? config->service : kv_type.name;
     const struct torc_service_type *first = node_service(config);
     made.first_is_alone = first != NULL && first != &kv_type && !service_shares(first);

@@ -78,9 +78,6 @@ struct node_config {
     const struct torc_service_type *const *services;
     uint32_t service_count;
     const char *service; /* name of the one that serves the cluster's keys; NULL: "kv" */
-    /* Frees a ring that no worker reads any more: ring_retire. NULL if all share one thread. */
-    void (*retire)(
-        struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 };
 
 /* True if the node has logs on disk, so that a class may have durability `disk`. */

@@ -31,17 +31,18 @@ static void receive_to_control(struct worker *worker, const struct torc_rx *rx)
         COUNT(worker->side->counters.drop_control_full);
 }
 
-/* A client asks for the ring when a call is overdue, so some member may lag (rule F6). With
- * max_lag, all clients do that at once and often. They must leave room for the packets that end the
- * wait. */
+/* After a fault all clients ask for the ring at once, and they must leave room for the packets that
+ * end their wait. So requests for the ring get half of control's mailbox, and other questions a
+ * further quarter. The rest is kept for members. */
 static void receive_question(
     struct worker *worker, const struct torc_rx *rx, const struct wire_view *view)
 {
     const struct wire_info *info = (const struct wire_info *)view->frames;
-    const bool is_poll = worker->links.lease_ns != 0 && view->header.type == WIRE_INFO &&
-                         info->kind == WIRE_INFO_RING && info->offset == 0;
-    worker->lag.is_call_overdue |= is_poll;
-    if (is_poll && mailbox_used(&worker->side->to_control) > worker->side->to_control.mask / 2)
+    const struct mailbox *mailbox = &worker->side->to_control;
+    const bool wants_ring = view->header.type == WIRE_INFO && info->kind == WIRE_INFO_RING;
+    /* F6: a client also asks when a call is overdue, so some member may lag. */
+    worker->lag.is_call_overdue |= wants_ring && info->offset == 0 && worker->links.lease_ns != 0;
+    if (mailbox_used(mailbox) >= (mailbox->mask + 1) / 4 * (wants_ring ? 2 : 3))
         COUNT(worker->side->counters.drop_control_full);
     else
         receive_to_control(worker, rx);

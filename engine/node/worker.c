@@ -489,7 +489,7 @@ static void worker_read_ring(struct worker *worker, uint64_t clock_ns)
     vnode_limits_note_ring(&worker->vnodes);
     worker_read_lease(worker, clock_ns);
     worker_scan_copies(worker);
-    __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
+    ring_quiescent(worker->side, worker->revision);
 }
 
 /* Runs timers, and looks again at the ring if a chain found no slot or no memory. */

@@ -112,6 +112,12 @@ const char *ring_chain_fault(
         return "a chain epoch must be 1 to the ring's epoch";
     if (chain->begun == 0 || chain->begun > chain->epoch)
         return "a chain must have begun at an epoch of 1 to its own";
+    return ring_replicas_fault(spec, chain, replicas);
+}
+
+const char *ring_replicas_fault(
+    const struct ring_spec *spec, const struct ring_chain_spec *chain, uint16_t replicas)
+{
     const char *fault = ring_lengths_fault(chain, replicas);
     for (int i = 0; fault == NULL && i < chain->length + chain->joined; i++) {
         const struct ring_replica replica = chain->replica[i];

@@ -161,11 +161,20 @@ size_t ring_image_bytes_max(uint16_t members, uint32_t places, uint8_t replicas)
     return image_bytes(&layout, &all, 1);
 }
 
-void ring_image_write(const struct ring *ring, uint8_t *out)
+/* Sets the length and the CRC in the head. */
+static void write_end(uint8_t *out, size_t bytes)
+{
+    struct ring_image_head *head = (void *)out;
+    head->bytes = (uint32_t)bytes;
+    head->crc = image_crc(out, bytes);
+}
+
+size_t ring_outline_write(const struct ring *ring, enum ring_outline outline, uint8_t *out)
 {
     struct ring_image_head head = head_of(ring);
+    if (outline == RING_WITHOUT_BUCKETS)
+        head.buckets = 0;
     const struct layout layout = layout_of(&head);
-    head.bytes = (uint32_t)image_bytes(&layout, ring->class, ring->classes);
     head.cluster = ring->cluster;
     head.epoch = ring->epoch;
     head.claim = ring->claim;
@@ -180,17 +189,24 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
     memcpy(out, &head, sizeof head);
     for (uint16_t i = 0; i < ring->members; i++)
         write_member(&ring->member[i], out + sizeof head + layout.member * i, layout.member);
-    memcpy(out + layout.buckets, ring->bucket, layout.bucket * ring->buckets);
-    uint8_t *partition = out + layout.partitions;
+    for (uint16_t i = 0; i < ring->classes; i++)
+        write_class(&ring->class[i], out + layout.classes + layout.class * i);
+    memcpy(out + layout.buckets, ring->bucket, layout.bucket * head.buckets);
+    write_end(out, layout.partitions);
+    return layout.partitions;
+}
+
+void ring_image_write(const struct ring *ring, uint8_t *out)
+{
+    uint8_t *partition = out + ring_outline_write(ring, RING_WITH_BUCKETS, out);
+    const struct layout layout = layout_of((const void *)out);
     for (uint16_t i = 0; i < ring->classes; i++) {
         const struct ring_class *class = &ring->class[i];
         const size_t bytes = partition_bytes(&layout, class);
-        write_class(class, out + layout.classes + layout.class * i);
         for (uint32_t p = 0; p < class->partitions; p++, partition += bytes)
             write_partition(ring, class, class->first + p, partition);
     }
-    uint32_t crc = image_crc(out, head.bytes);
-    memcpy(out + offsetof(struct ring_image_head, crc), &crc, sizeof crc);
+    write_end(out, (size_t)(partition - out));
 }
 
 /* ---- reading: every field is checked before it is used ---- */
@@ -289,8 +305,7 @@ static bool open_head(const uint8_t *bytes, size_t count, struct image *image)
         .level = head->level,
         .generation = head->generation,
         .claim = head->claim == TORC_CLAIM_BLOCKS ? TORC_CLAIM_BLOCKS : TORC_CLAIM_SPREAD};
-    return open_classes(image) && open_buckets(image) && ring_shape_fault(&image->shape) == NULL &&
-           image_bytes(&image->layout, image->shape.class, head->classes) == count &&
+    return open_classes(image) && ring_shape_fault(&image->shape) == NULL &&
            image_crc(bytes, count) == head->crc;
 }
 
@@ -357,7 +372,8 @@ static bool partition_is_sound(
     return true;
 }
 
-static bool image_open(const uint8_t *bytes, size_t count, struct image *image)
+/* Checks the head, the classes and the members. */
+static bool outline_open(const uint8_t *bytes, size_t count, struct image *image)
 {
     if (!open_head(bytes, count, image))
         return false;
@@ -367,6 +383,14 @@ static bool image_open(const uint8_t *bytes, size_t count, struct image *image)
             (ip_is_handle(member.address.ip) && image->layout.member < MEMBER_IPV6_BYTES))
             return false;
     }
+    return true;
+}
+
+static bool image_open(const uint8_t *bytes, size_t count, struct image *image)
+{
+    if (!outline_open(bytes, count, image) || !open_buckets(image) ||
+        image_bytes(&image->layout, image->shape.class, image->head.classes) != count)
+        return false;
     const uint8_t *at = bytes + image->layout.partitions;
     for (uint16_t i = 0; i < image->shape.classes; i++) {
         const struct ring_class *class = &image->shape.class[i];
@@ -384,17 +408,42 @@ size_t ring_image_needs(const uint8_t *image, size_t bytes)
     return image_open(image, bytes, &open) ? ring_shape_bytes(&open.shape) : 0;
 }
 
+static struct ring *read_outline(const struct image *image, void *memory)
+{
+    struct ring *ring = ring_shape_lay(&image->shape, memory);
+    ring->max_lag_ns = image->head.max_lag * RING_IMAGE_LAG_NS;
+    for (uint16_t i = 0; i < ring->members; i++)
+        ring->member[i] = read_member(image, i);
+    for (uint32_t i = 0, at = 0; i < ring->buckets; i++)
+        (void)next_bucket(image, &at, &ring->bucket[i]);
+    return ring;
+}
+
+struct ring *ring_outline_read(
+    const uint8_t *outline, size_t bytes, const struct ring *base, void *memory, size_t capacity)
+{
+    struct image open;
+    if (!outline_open(outline, bytes, &open) || bytes != open.layout.partitions)
+        return NULL;
+    const bool keeps_buckets = open.head.buckets == 0 && open.head.classes >= base->classes;
+    if (keeps_buckets)
+        open.shape.buckets = base->buckets;
+    else if (!open_buckets(&open))
+        return NULL;
+    if (ring_shape_bytes(&open.shape) > capacity)
+        return NULL;
+    struct ring *ring = read_outline(&open, memory);
+    if (keeps_buckets)
+        memcpy(ring->bucket, base->bucket, base->buckets * sizeof *base->bucket);
+    return ring_index_members(ring) ? ring : NULL;
+}
+
 struct ring *ring_image_read(const uint8_t *image, size_t bytes, void *memory)
 {
     struct image open;
     if (!image_open(image, bytes, &open))
         return NULL;
-    struct ring *ring = ring_shape_lay(&open.shape, memory);
-    ring->max_lag_ns = open.head.max_lag * RING_IMAGE_LAG_NS;
-    for (uint16_t i = 0; i < ring->members; i++)
-        ring->member[i] = read_member(&open, i);
-    for (uint32_t i = 0, at = 0; i < ring->buckets; i++)
-        (void)next_bucket(&open, &at, &ring->bucket[i]);
+    struct ring *ring = read_outline(&open, memory);
     const uint8_t *at = image + open.layout.partitions;
     for (uint16_t i = 0; i < ring->classes; i++) {
         const struct ring_class *class = &ring->class[i];

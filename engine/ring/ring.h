@@ -262,7 +262,6 @@ struct ring {
     uint64_t revision; /* local number of this table: grows with every publication on this node;
                           0 in a ring read from an image */
     size_t bytes;      /* of the whole block */
-    uint64_t retirement[4];     /* publish.c's, from ring_retire on */
     struct ring_bucket *bucket; /* [buckets] by rising id; the first is 0. In a ring read from an
                                    image those alone that a client may use */
     uint16_t buckets;

@@ -28,6 +28,9 @@ const char *ring_class_fault(const struct ring_class *class);
 const char *ring_member_fault(const struct ring_member *member);
 /* Checks only lengths and flags. `replicas` is the N of the chain's class. */
 const char *ring_lengths_fault(const struct ring_chain_spec *chain, uint16_t replicas);
+/* Checks the replicas too, and the next function also the epochs. */
+const char *ring_replicas_fault(
+    const struct ring_spec *spec, const struct ring_chain_spec *chain, uint16_t replicas);
 const char *ring_chain_fault(
     const struct ring_spec *spec, const struct ring_chain_spec *chain, uint16_t replicas);
 
@@ -45,5 +48,17 @@ void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_s
 
 /* Fills by_id from member. Returns false if two have one id. */
 bool ring_index_members(struct ring *ring);
+
+/* ---- image.c ---- an outline is an image without its partitions, as a delta has it */
+
+enum ring_outline { RING_WITH_BUCKETS, RING_WITHOUT_BUCKETS };
+
+/* Returns the bytes that it has written. */
+size_t ring_outline_write(const struct ring *ring, enum ring_outline outline, uint8_t *out);
+
+/* Returns a ring without chains in `memory`. If the outline has no buckets, it gets those of
+ * `base`. NULL: the outline is damaged, or the ring needs more than `capacity` bytes. */
+struct ring *ring_outline_read(
+    const uint8_t *outline, size_t bytes, const struct ring *base, void *memory, size_t capacity);
 
 #endif

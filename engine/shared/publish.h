@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Publication of the ring through RCU (QSBR): the only four calls, in one place. Control
- * publishes; each worker reads one pointer at the top of its loop and reports one quiescent state
- * at its end; control retires an old ring in two steps: it is unpublished by the next
- * publication, then, once every worker has reported a newer one adopted, handed to ring_retire,
- * which frees it after a grace period. Control never blocks in a grace period.
+ * Publishes the ring by read-copy-update, with quiescent states. Control builds a new ring, and
+ * swaps one pointer. Each worker reads that pointer at the start of a step. When it has changed
+ * over, it reports the new ring's revision. That is its quiescent state, since it reads no older
+ * ring afterwards. The grace period of the old ring ends with the last worker's report.
  *
- * Where all workers share one thread with control (simulation, tests, benches) nothing needs to be
- * registered: ring_publish and ring_read work alone, and the caller frees old rings itself.
+ * Control polls for that, so nobody takes a lock or blocks. A step without a new ring costs one
+ * load, and a thread needs no registration.
  */
 #ifndef SHARED_PUBLISH_H
 #define SHARED_PUBLISH_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct ring;
+struct shared;
+struct shared_worker;
 
 /* The pointer that control writes and workers read. */
 struct ring_slot {
@@ -24,32 +26,13 @@ struct ring_slot {
 /* Control. Makes `ring` (may be NULL at start) the current one; returns the one before. */
 struct ring *ring_publish(struct ring_slot *slot, struct ring *ring);
 
-/* Worker, once a loop. Valid until this worker's next ring_quiescent. May be NULL. */
+/* Worker. The ring is valid until this worker reports a later one. May be NULL. */
 const struct ring *ring_read(const struct ring_slot *slot);
 
-/* Worker, at the end of each loop: it holds no ring. */
-void ring_quiescent(void);
+/* Worker. Reports that it will not read any ring before that revision again. */
+void ring_quiescent(struct shared_worker *side, uint64_t revision);
 
-/* Worker, before it sleeps and after: a sleeping worker holds nobody up. */
-void ring_offline(void);
-void ring_online(void);
-
-/* Worker thread, before its first loop (it is online then) and after its last. */
-void ring_reader_register(void);
-void ring_reader_unregister(void);
-
-/*
- * Control. Frees an unpublished ring by release(ring, context) once no worker can hold it. Returns
- * at once; release runs later, on a thread of liburcu's. The ring must be writable: the queue runs
- * through its block. NULL: nothing happens.
- */
-void ring_retire(
-    struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
-
-/*
- * Control, at the end: waits until all rings that the process retired were released. Blocks as long
- * as a registered reader is online and reports no quiescent state.
- */
-void ring_retire_barrier(void);
+/* Control. True if the memory of all rings before that revision may be used again. */
+bool ring_grace_is_over(const struct shared *shared, uint64_t revision);
 
 #endif

@@ -29,11 +29,6 @@ COMPILER = re.compile("|".join((
     r"__(asan|ubsan|tsan|msan|sanitizer|sancov|gcov|llvm)_\w+",
     r"__(start|stop)___(sancov|llvm)_\w+|__odr_asan\S+|Annotate\w+",
 )))
-# RCU is behind four calls in one file; liburcu's inline readers may wake a waiter by futex.
-BY_MEMBER = {
-    "shared_publish.c.o": re.compile(
-        r"urcu_\w+|compat_futex_(no)?async|syscall|__errno_location|Annotate\w+"),
-}
 
 
 def run(*command):
@@ -48,17 +43,14 @@ def undefined(nm, archive):
     return len(found), [(m, s) for m, kind, s in found if kind in "Uw" and s not in defined]
 
 
-def permitted(member, symbol):
-    if ALLOWED.fullmatch(symbol) or COMPILER.fullmatch(symbol):
-        return True
-    rule = BY_MEMBER.get(member)
-    return bool(rule and rule.fullmatch(symbol))
+def permitted(symbol):
+    return bool(ALLOWED.fullmatch(symbol) or COMPILER.fullmatch(symbol))
 
 
 def check(nm, archive):
     count, outside = undefined(nm, archive)
     return count, [f"{member}: {symbol} is not on the engine's list of symbols"
-                   for member, symbol in outside if not permitted(member, symbol)]
+                   for member, symbol in outside if not permitted(symbol)]
 
 
 def planted(nm, cc, folder, name, text):
@@ -81,7 +73,6 @@ PLANTED_GOOD = {
            "int g(void);\n"
            "int f(void *p, int n) { return memcmp(p, p, n) + crc32_iscsi(p, 8, n) + g(); }\n"
            "int g(void) { return 1; }",
-    "shared_publish.c": PLANTED_BAD["urcu_qsbr_reader"],
 }
 
 

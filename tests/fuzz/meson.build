@@ -30,11 +30,18 @@ test('fuzz-wire', fuzz_wire, args: ['-max_total_time=4', '-max_len=1600', '-time
     meson.current_build_dir() / 'wire-found', meson.current_build_dir() / 'wire-corpus'],
   depends: [wire_corpus, fuzz_seeds], suite: 'fuzz', timeout: 60)
 
-fuzz_ring_image = executable('fuzz-ring-image',
-  files('ring_image_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/chains.c', '../../engine/ring/range.c', '../../engine/ring/check.c',
-    '../../engine/ring/claim.c', '../../engine/ring/hash.c', '../../engine/ring/image.c',
-    '../../engine/ring/point.c', '../../engine/ring/table.c', '../../engine/base/arena.c',
-    '../../engine/base/assert.c'),
+ring_sources = files('../../engine/base/arena.c', '../../engine/base/assert.c')
+foreach name : ['bucket', 'chains', 'check', 'claim', 'delta', 'hash', 'image', 'point', 'range', 'table']
+  ring_sources += files('../../engine/ring' / name + '.c')
+endforeach
+fuzz_ring_delta = executable('fuzz-ring-delta', 'ring_delta_fuzz.c', ring_sources,
+  include_directories: [include, root], dependencies: [isal, xxhash, crypto],
+  c_args: fuzz_args, link_args: fuzz_args)
+test('fuzz-ring-delta', fuzz_ring_delta, args: ['-max_total_time=2', '-max_len=128', '-timeout=5',
+    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
+  suite: 'fuzz', timeout: 60)
+
+fuzz_ring_image = executable('fuzz-ring-image', 'ring_image_fuzz.c', ring_sources,
   include_directories: [include, root], dependencies: [isal, xxhash, crypto],
   c_args: fuzz_args, link_args: fuzz_args)
 ring_image_corpus = custom_target('ring-image-corpus', output: 'ring-image-corpus.done',

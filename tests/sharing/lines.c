@@ -268,19 +268,6 @@ void __tsan_atomic_thread_fence(int order)
     __atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
-/* What the engine tells the sanitizer of liburcu's grace periods (engine/shared/publish.c). */
-void __tsan_acquire(void *address);
-void __tsan_acquire(void *address)
-{
-    (void)address;
-}
-
-void __tsan_release(void *address);
-void __tsan_release(void *address)
-{
-    (void)address;
-}
-
 /* ---- the C library's copying, which is not compiled for it: linked with --wrap ---- */
 
 void *__real_memcpy(void *to, const void *from, size_t bytes);

@@ -32,7 +32,7 @@ unit_folders = {
   'engine/replication': ['chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'former_entry',
     'log_clean', 'log_edges', 'log_gather', 'log_model', 'log_progress', 'log_record', 'session_edges', 'session_model',
     'session_snapshot', 'session_window', 'vnode_outbox'],
-  'engine/ring': ['ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_image', 'ring_partition',
+  'engine/ring': ['ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_delta', 'ring_image', 'ring_partition',
     'ring_reference', 'ring_table'],
   'engine/seal': ['seal', 'seal_accounts', 'seal_rate', 'seal_senders', 'seal_vectors'],
   'engine/services': ['service_type'],

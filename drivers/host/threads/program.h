@@ -2,9 +2,6 @@
  *
  * Workers in the threads of a program, with its driver or with torc's: attach, poll, wait and
  * lookup.
- *
- * These threads are no readers of liburcu, which the program may use itself. A worker's report that
- * it has adopted a ring is its quiescent state: it reads no older ring afterwards.
  */
 #ifndef HOST_THREADS_PROGRAM_H
 #define HOST_THREADS_PROGRAM_H

@@ -10,7 +10,6 @@
 #include "engine/control/report/conditions.h"
 #include "engine/node/declared.h"
 #include "engine/node/reports.h"
-#include "engine/shared/publish.h"
 
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
 #define SLEW_READING_NS  50000u
@@ -102,15 +101,6 @@ static void tell_slew(struct torc_node *node, int64_t *first_ns)
     node_clock_slewed(node->engine, slewed_ns - *first_ns);
 }
 
-/* liburcu asks that the caller of call_rcu is a registered reader, and online. */
-void host_ring_retire(
-    struct ring *ring, void (*release)(struct ring *ring, void *context), void *context)
-{
-    ring_online();
-    ring_retire(ring, release, context);
-    ring_offline();
-}
-
 static void write_audit(void *audit, const char *line)
 {
     host_audit_write(audit, line, host_now_ns());
@@ -126,8 +116,6 @@ void *host_control_main(void *argument)
         sleep_ns = node->engine_config.membership.heartbeat_ns / 4;
     struct host_audit audit = {.node = node};
     node_audit_to(node->engine, write_audit, &audit);
-    ring_reader_register();
-    ring_offline();
     while (!__atomic_load_n(&node->stop_control, __ATOMIC_RELAXED)) {
         tell_slew(node, &first_slew_ns);
         /* Read first, since a delay must not make the time of day look ahead. */
@@ -162,7 +150,6 @@ void *host_control_main(void *argument)
         control_sleep(node, pause_ns < sleep_ns ? pause_ns : sleep_ns);
     }
     node_audit_to(node->engine, NULL, NULL);
-    ring_reader_unregister();
     host_disk_watch(node);
     watch_state(node); /* so that the log is complete, also of a short run */
     return NULL;

@@ -10,7 +10,6 @@
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/node/protect.h"
-#include "engine/shared/publish.h"
 
 /* Packets from other workers' queues that one loop takes before those of its own queue. */
 #define STEERED_BURST (TORC_RX_BURST / 2)
@@ -56,10 +55,8 @@ static void step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_coun
         (void)host_disk_fetch(&worker->disk, worker->engine);
     node_worker_step(worker->engine, worker->number, burst);
     if (seal != NULL) {
-        /* Without RCU, the ring from before the step may be free once the step has adopted another.
-         */
-        if (worker->is_in_poll)
-            node_seal_accounts(worker->engine, seal);
+        /* The ring from before the step may be free once the step has adopted another. */
+        node_seal_accounts(worker->engine, seal);
         seal_send(seal, burst);
     }
     if (disk)
@@ -153,10 +150,7 @@ static void idle(struct host_worker *worker, bool busy)
         return;
     worker->asleep_ns = now_ns;
     worker->until_ns = wake_ns;
-    /* A sleeping worker holds no ring, so old ones can be freed. */
-    ring_offline();
     host_worker_sleep(worker, worker->disk.wake_fd, wake_ns - now_ns);
-    ring_online();
 }
 
 static inline __attribute__((always_inline)) bool loop(struct host_worker *worker)
@@ -174,7 +168,6 @@ void host_worker_step(struct host_worker *worker, uint32_t rx_count, uint32_t tx
 void host_worker_turn(struct host_worker *worker)
 {
     const bool busy = loop(worker);
-    ring_quiescent();
     idle(worker, busy);
 }
 
@@ -190,11 +183,9 @@ static void *worker_main(void *argument)
     if (worker->provider->thread_start != NULL)
         worker->provider->thread_start();
     void *crash_stack = host_crash_enter();
-    ring_reader_register();
     worker->burst.now_ns = host_now_ns();
     while (!__atomic_load_n(&worker->stop, __ATOMIC_RELAXED))
         host_worker_turn(worker);
-    ring_reader_unregister();
     host_worker_leave_thread(worker);
     host_crash_leave(crash_stack);
     if (worker->provider->thread_stop != NULL)

@@ -5,7 +5,9 @@
  * Then a window of further pieces is requested, which must all be of that generation. These
  * packets fit the smallest MTU, so a fetch never waits for the search of mtu.c.
  *
- * The ring comes this way: from the seeds in turn, and, once there is one, its members too.
+ * The ring comes this way: from the seeds in turn, and, once there is one, its members too. A
+ * client that has a ring asks for a delta (ring/delta.h). An older node answers with the whole
+ * image.
  */
 #include <string.h>
 #include <torc/error.h>
@@ -13,7 +15,7 @@
 #include "engine/client/core.h"
 #include "engine/client/ping.h"
 #include "engine/client/ring/outdated.h"
-#include "engine/ring/image.h"
+#include "engine/ring/delta.h"
 
 #define DRAWS              8u
 #define SEED_DOUBLINGS     3u /* 50 to 400 ms: some seeds are far away */
@@ -42,7 +44,8 @@ static bool send_info(
         .sender_worker = core->config.instance,
         .sender_incarnation = core->life,
         .receiver_incarnation = fetch->incarnation,
-        .number = fetch->nonce + CLIENT_INFO_LEVEL + offset / CLIENT_PIECE_MIN};
+        .number = fetch->nonce + CLIENT_INFO_LEVEL +
+                  (offset == 0 ? fetch->delta : offset / CLIENT_PIECE_MIN)};
     struct wire_builder builder;
     wire_start(&builder, tx->data, client_packet_bytes(core, udp_bytes), &header);
     const uint32_t bytes = wire_free_bytes(&builder);
@@ -320,6 +323,7 @@ static void ring_start(struct client_core *core)
     core->ring_questions.count = 0;
     fetch->active = true;
     fetch->kind = WIRE_INFO_RING;
+    fetch->delta = core->ring != NULL ? ring_delta_request(core->ring->epoch) : 0;
     fetch->incarnation = 0;
     if (core->seed_next >= candidates(core))
         core->seed_next = 0;
@@ -328,6 +332,17 @@ static void ring_start(struct client_core *core)
     else
         fetch->to =
             core->ring != NULL ? client_draw_member(core) : candidate(core, core->seed_next);
+    restart(core, fetch);
+}
+
+void client_ring_refetch(struct client_core *core)
+{
+    struct client_fetch *fetch = &core->ring_fetch;
+    TORC_ASSERT(!fetch->active && fetch->delta != 0);
+    core->counters.ring_refetches++;
+    core->ring_questions.count = 0;
+    fetch->active = true;
+    fetch->delta = 0;
     restart(core, fetch);
 }
 
@@ -491,14 +506,18 @@ static bool take_chunk(
  * large the ring is. */
 static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
 {
-    struct ring_image_head head;
-    if (core->ring == NULL || chunk->offset != 0 || chunk->bytes < sizeof head)
+    const struct ring_delta_head *delta = ring_delta_head_of(chunk + 1, chunk->bytes);
+    const struct ring_image_head *head =
+        delta != NULL ? &delta->outline : (const void *)(chunk + 1);
+    if (core->ring == NULL || chunk->offset != 0 || chunk->bytes < sizeof *head)
         return true;
-    memcpy(&head, chunk + 1, sizeof head);
-    const bool same = head.epoch == core->ring->epoch && head.bytes == core->ring_image &&
-                      head.crc == core->ring_head_crc;
-    if (head.magic != RING_IMAGE_MAGIC ||
-        (!same && (head.epoch >= core->ring->epoch || client_history_replaced(core))))
+    const bool has_same_crc =
+        delta != NULL
+            ? delta->digest == core->ring_digest && head->generation == core->ring->generation
+            : head->bytes == core->ring_image && head->crc == core->ring_head_crc;
+    const bool same = head->epoch == core->ring->epoch && has_same_crc;
+    if (head->magic != RING_IMAGE_MAGIC ||
+        (!same && (head->epoch >= core->ring->epoch || client_history_replaced(core))))
         return true;
     core->counters.ring_same += same;
     core->counters.ring_old += !same;
@@ -573,7 +592,8 @@ static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t 
  * answers a question that it has given up. So it goes on with the node that answers first. That
  * round trip also bounds the timeout of the other pieces, in case the node fails in between.
  */
-static void question_answered(struct client_core *core, uint64_t number)
+static void question_answered(
+    struct client_core *core, uint64_t number, const struct wire_chunk *chunk)
 {
     struct client_fetch *fetch = &core->ring_fetch;
     const struct client_question *question = NULL;
@@ -586,9 +606,16 @@ static void question_answered(struct client_core *core, uint64_t number)
     const uint64_t round_trip_ns = took_ns < max_ns ? took_ns : max_ns;
     core->ring_trip_ns = round_trip_ns;
     client_mtu_reached(core, question->to, round_trip_ns);
-    fetch->timeout_max_ns = core->config.ring_poll_ns + 2 * took_ns;
-    /* A question that did not time out has made way for one to a node with a newer ring. */
-    if (question->nonce == fetch->nonce || took_ns < core->config.ring_poll_ns)
+    /* A delta is short, so its lost pieces may be repeated as soon as a call would be. */
+    const struct ring_delta_head *delta =
+        fetch->delta != 0 ? ring_delta_head_of(chunk + 1, chunk->bytes) : NULL;
+    fetch->timeout_max_ns =
+        (delta != NULL ? core->config.rto_min_ns : core->config.ring_poll_ns) + 2 * took_ns;
+    /* A question that did not time out has made way for one to a node that may have a newer ring.
+     * Its answer is still used if it has all that the client has heard of. */
+    const bool suffices = delta != NULL && delta->outline.epoch > core->ring->epoch &&
+                          delta->outline.epoch >= core->epoch_seen;
+    if (question->nonce == fetch->nonce || (took_ns < core->config.ring_poll_ns && !suffices))
         return;
     fetch->nonce = question->nonce;
     fetch->to = question->to;
@@ -623,7 +650,7 @@ void client_chunk(
     if (!is_hint && client_mtu_chunk(core, number))
         return;
     if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_OK && chunk->offset == 0)
-        question_answered(core, number);
+        question_answered(core, number, chunk);
     if (is_answer(&core->ring_fetch, chunk->kind, number))
         ring_chunk(core, chunk, header->sender_incarnation);
     else if (chunk->kind != CLIENT_PING && is_answer(&core->info_fetch, chunk->kind, number))

@@ -11,7 +11,7 @@
 
 #include "engine/base/address_book.h"
 #include "engine/client/core.h"
-#include "engine/ring/image.h"
+#include "engine/ring/delta.h"
 #include "engine/wire/operations.h"
 
 /* ---- checks ---- */
@@ -36,7 +36,7 @@ static bool fits(const struct client_core *core, const struct ring *ring)
            destinations <= config->destinations_max;
 }
 
-/* Returns the fetched ring, in the memory that is not in use. NULL: it is not usable. */
+/* Returns the fetched ring, in the memory that is not in use. NULL: it cannot be read. */
 static struct ring *read_image(struct client_core *core)
 {
     const uint8_t *image = core->ring_fetch.buffer;
@@ -48,19 +48,34 @@ static struct ring *read_image(struct client_core *core)
     }
     struct ring *ring =
         needs == 0 ? NULL : ring_image_read(image, bytes, core->ring_memory[1 - core->ring_used]);
-    if (ring == NULL) {
-        core->counters.ring_bad++;
-        return NULL;
-    }
+    core->counters.ring_bad += ring == NULL;
+    return ring;
+}
+
+/* Returns the head of what was fetched, if that is the delta that the client has asked for. */
+static const struct ring_delta_head *fetched_delta(const struct client_core *core)
+{
+    const struct client_fetch *fetch = &core->ring_fetch;
+    return fetch->delta != 0 ? ring_delta_head_of(fetch->buffer, fetch->total) : NULL;
+}
+
+static struct ring *read_delta(struct client_core *core)
+{
+    return ring_delta_read(core->ring_fetch.buffer, core->ring_fetch.total, core->ring,
+        core->ring_memory[1 - core->ring_used], core->ring_capacity);
+}
+
+static bool accepts(struct client_core *core, const struct ring *ring)
+{
     if (!fits(core, ring)) {
         client_ring_too_large(core);
-        return NULL;
+        return false;
     }
     if (core->ring != NULL && !client_history_accepts(core, ring)) {
         core->counters.ring_old++;
-        return NULL;
+        return false;
     }
-    return ring;
+    return true;
 }
 
 /* True if the sessions of the old ring do not exist in the new one. */
@@ -144,8 +159,10 @@ static void uproot_all(struct client_core *core, bool sessions_end)
             request->state != CLIENT_SESSION)
             uproot_or_end(core, request, sessions_end);
     }
-    for (uint32_t i = 0; i < core->ring->partitions; i++) {
-        const struct client_list *waiting = &core->sessions[i].waiting;
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        if (core->requests[i].state != CLIENT_SESSION)
+            continue;
+        const struct client_list *waiting = &core->sessions[core->requests[i].partition].waiting;
         while (!client_list_empty(waiting))
             uproot_or_end(core, &core->requests[waiting->first], sessions_end);
     }
@@ -242,11 +259,27 @@ static void build_destinations(struct client_core *core, const struct ring *ring
     core->trouble = "";
 }
 
-/* Notes the head of each partition. */
-static void build_routes(struct client_core *core, const struct ring *ring)
+/* True if both rings have the same places, and number their destinations alike. */
+static bool has_same_numbers(const struct ring *old, const struct ring *new)
 {
+    if (old->partitions != new->partitions || old->members > new->members)
+        return false;
+    for (uint16_t i = 0; i < old->members; i++)
+        if (old->member[i].workers != new->member[i].workers)
+            return false;
+    return true;
+}
+
+/* Notes the head of each partition. If the sessions still have the heads of the ring `routed`, only
+ * those that differ are written, since each lies in another cache line. */
+static void build_routes(
+    struct client_core *core, const struct ring *ring, const struct ring *routed)
+{
+    const bool is_routed = routed != NULL && has_same_numbers(routed, ring);
     for (uint32_t i = 0; i < ring->partitions; i++) {
         const struct ring_replica *head = ring_chain(ring, i);
+        if (is_routed && memcmp(head, ring_chain(routed, i), sizeof *head) == 0)
+            continue;
         if (ring->chain_length[i] == 0) { /* no replica: any node answers why */
             core->sessions[i].head = 0;
             continue;
@@ -284,10 +317,10 @@ static void replace_in_flight(struct client_core *core, uint64_t former_epoch)
     }
 }
 
-static void use_ring(struct client_core *core, struct ring *ring)
+static void use_ring(struct client_core *core, struct ring *ring, const struct ring *routed)
 {
     build_destinations(core, ring);
-    build_routes(core, ring);
+    build_routes(core, ring, routed);
     core->ring = ring;
     core->ring_used = (void *)ring == core->ring_memory[1];
     core->is_plain = ring->bucket[0].ttl_ms == 0 && wire_level_allows_all_calls(ring->level);
@@ -299,7 +332,7 @@ void client_ring_resume(struct client_core *core, struct ring *ring)
 {
     memset(core->sessions, 0, sizeof core->sessions[0] * ring->partitions);
     reset_sessions(core, ring);
-    use_ring(core, ring);
+    use_ring(core, ring, NULL);
 }
 
 void client_ring_adopt(struct client_core *core)
@@ -310,7 +343,14 @@ void client_ring_adopt(struct client_core *core)
     if (core->ring != NULL && bytes == core->ring_image && crc == core->ring_crc)
         return;
     const uint64_t followed = core->counters.clusters_followed;
-    struct ring *ring = read_image(core);
+    const struct ring_delta_head *delta = fetched_delta(core);
+    struct ring *ring = delta != NULL ? read_delta(core) : read_image(core);
+    if (ring == NULL && delta != NULL) {
+        client_ring_refetch(core);
+        return;
+    }
+    if (ring != NULL && !accepts(core, ring))
+        ring = NULL;
     if (ring != NULL && core->ring == NULL) {
         const enum client_survey_result result = client_survey_step(core, ring);
         core->ring_whole = result == CLIENT_SURVEY_WAITS;
@@ -337,10 +377,11 @@ void client_ring_adopt(struct client_core *core)
         reset_sessions(core, ring);
     else
         client_places_follow(core, ring);
-    use_ring(core, ring);
+    use_ring(core, ring, sessions_end ? NULL : former);
     core->ring_image = bytes;
     core->ring_crc = crc;
     core->ring_head_crc = ((const struct ring_image_head *)core->ring_fetch.buffer)->crc;
+    core->ring_digest = delta != NULL ? delta->digest : ring_digest(ring);
     core->mtu.narrow = false;
     core->mtu.small_seeds = 0;
     client_ring_taken(core);

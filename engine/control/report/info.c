@@ -8,6 +8,7 @@
 #include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/report/report.h"
+#include "engine/ring/delta.h"
 
 #define PLAN_PATIENCE_NS 500000000u
 
@@ -129,10 +130,34 @@ static struct info_source info_accounts(const struct control *control, uint32_t 
         table.slots * (uint32_t)sizeof *table.row, table.changes + UINT64_C(1)};
 }
 
+/* A delta for a client that asks for one, and else the whole image. */
+static struct info_source info_ring(
+    struct control *control, const struct wire_view *view, uint32_t capacity)
+{
+    const uint64_t generation = ((const struct wire_info *)view->frames)->generation;
+    const uint64_t number = view->header.number;
+    const struct ring *ring = control->current;
+    const bool has_deltas = ring != NULL && ring->level >= LEVEL_0_6;
+    if (has_deltas && generation == 0 && (number & RING_DELTA_WANTED) != 0) {
+        const struct kept_delta *delta =
+            ring_deltas_for(&control->deltas, ring, ring_delta_since(number, ring->epoch));
+        return (struct info_source){delta->bytes, delta->count, delta->generation};
+    }
+    if (has_deltas && (generation & RING_DELTAS_MARK) != 0) {
+        const struct kept_delta *delta = ring_deltas_find(&control->deltas, generation);
+        if (delta == NULL) /* another generation makes the client begin again */
+            return (struct info_source){(const uint8_t *)"", 0, control->revision};
+        return (struct info_source){delta->bytes, delta->count, delta->generation};
+    }
+    const struct control_image *image = ring_image_of(control, generation, capacity);
+    return (struct info_source){image->bytes, image->count, image->generation};
+}
+
 /* What a question is about; nothing for a kind that does not exist. */
 static struct info_source info_source(
-    struct control *control, const struct wire_info *info, uint32_t account, uint32_t capacity)
+    struct control *control, const struct wire_view *view, uint32_t account, uint32_t capacity)
 {
+    const struct wire_info *info = (const struct wire_info *)view->frames;
     struct membership *m = control->membership;
     if (info->kind == WIRE_INFO_ACCOUNTS)
         return info_accounts(control, account);
@@ -161,10 +186,8 @@ static struct info_source info_source(
         return (struct info_source){.bytes = (const uint8_t *)""};
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);
-    if (info->kind == WIRE_INFO_RING) {
-        const struct control_image *image = ring_image_of(control, info->generation, capacity);
-        return (struct info_source){image->bytes, image->count, image->generation};
-    }
+    if (info->kind == WIRE_INFO_RING)
+        return info_ring(control, view, capacity);
     return (struct info_source){0};
 }
 
@@ -195,6 +218,11 @@ void control_info(struct control *control, const struct wire_view *view, struct 
     control->counters.info_received++;
     if (view->header.length < WIRE_PACKET_MIN + sizeof(struct wire_chunk))
         return; /* too short for any answer */
+    const struct mailbox *answers = &control->shared->from_control;
+    if (mailbox_used(answers) >= (answers->mask + 1) / 4 * 3) { /* the rest is kept for members */
+        control->counters.mailbox_full++;
+        return;
+    }
     const uint32_t longest = control->config.packet_bytes - WIRE_AUTH_BYTES;
     const uint32_t length = view->header.length < longest ? view->header.length : longest;
     uint32_t capacity =
@@ -203,7 +231,7 @@ void control_info(struct control *control, const struct wire_view *view, struct 
     const bool may_ask = info->kind == WIRE_INFO_RING || info->kind == WIRE_INFO_ACCOUNTS ||
                          accounts_is_admin(control->membership, account, from);
     struct info_source source =
-        may_ask ? info_source(control, info, account, capacity) : (struct info_source){0};
+        may_ask ? info_source(control, view, account, capacity) : (struct info_source){0};
     if (info->kind == WIRE_INFO_RING)
         levels_note_client(control->membership, view->header.number, from);
     header.receiver_incarnation = account;

@@ -24,27 +24,7 @@ struct control_fixture {
     struct control *control;
     void *memory;
     uint64_t now_ns;
-    /* rings that control gave up and nobody released yet */
-    struct ring *retired[CONTROL_RINGS];
-    uint32_t retired_count;
-    void (*release)(struct ring *ring, void *context);
 };
-
-static struct control_fixture *control_fixture_now; /* the one that retires */
-
-static inline void fixture_retire(
-    struct ring *ring, void (*release)(struct ring *ring, void *context), void *context)
-{
-    assert_ptr_equal(context, control_fixture_now->control);
-    control_fixture_now->release = release;
-    control_fixture_now->retired[control_fixture_now->retired_count++] = ring;
-}
-
-static inline void fixture_release(struct control_fixture *fixture)
-{
-    while (fixture->retired_count > 0)
-        fixture->release(fixture->retired[--fixture->retired_count], fixture->control);
-}
 
 static inline struct control *fixture_control_take(struct control_fixture *fixture,
     struct arena *arena, const struct control_config *config, uint16_t workers)
@@ -79,8 +59,7 @@ static inline struct control_fixture *fixture_control(uint16_t members, uint16_t
         .config_hash = 77,
         .packet_bytes = WIRE_PACKET_BYTES,
         .present_interval_ns = PRESENT_INTERVAL,
-        .membership = &fixture->live,
-        .retire = fixture_retire};
+        .membership = &fixture->live};
     struct arena counting = memory_counting();
     assert_null(fixture_control_take(fixture, &counting, &config, workers));
     struct arena arena = memory_counted(counting);
@@ -90,7 +69,6 @@ static inline struct control_fixture *fixture_control(uint16_t members, uint16_t
     fixture->shared.workers = workers;
     fixture->shared.worker = fixture->side;
     fixture->now_ns = 1000 * MS;
-    control_fixture_now = fixture;
     return fixture;
 }
 

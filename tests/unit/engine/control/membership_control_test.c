@@ -24,17 +24,17 @@ static void the_next_ring_waits_until_every_worker_adopted_the_last(void **state
     (void)fixture_step(fixture);
     const struct ring *second = ring_read(&fixture->shared.ring);
     assert_true(second->revision == 2);
-    assert_int_equal(fixture->retired_count, 0);
+    assert_int_equal(fixture->control->counters.rings_retired, 0);
 
     fixture_lose(fixture, 3);
     fixture->side[0].adopted = 2;                          /* worker 1 may still read the first */
     assert_true(fixture_step(fixture) == fixture->now_ns); /* looks again at once */
     assert_ptr_equal(ring_read(&fixture->shared.ring), second);
-    assert_int_equal(fixture->retired_count, 0);
+    assert_int_equal(fixture->control->counters.rings_retired, 0);
 
     fixture->side[1].adopted = 2;
     (void)fixture_step(fixture);
-    assert_int_equal(fixture->retired_count, 1);
+    assert_int_equal(fixture->control->counters.rings_retired, 1);
     (void)fixture_step(fixture);
     const struct ring *third = ring_read(&fixture->shared.ring);
     assert_true(third->revision == 3);
@@ -44,28 +44,21 @@ static void the_next_ring_waits_until_every_worker_adopted_the_last(void **state
     fixture_control_end(fixture);
 }
 
-/* Readers may hold rings for long: nothing is built where one may still be read. */
-static void a_ring_is_built_only_where_nobody_reads(void **state)
+/* No time passes here, so nothing but the workers' reports can have freed the memory. */
+static void a_ring_is_built_at_once_where_nobody_reads(void **state)
 {
     (void)state;
-    struct control_fixture *fixture = fixture_control(6, 1);
+    struct control_fixture *fixture = fixture_control(8, 1);
     fixture_serve(fixture);
-    for (uint32_t id = 2; id < 2 + CONTROL_RINGS - 1; id++) {
+    for (uint32_t id = 2; id <= 8; id++) {
+        const struct ring *read = ring_read(&fixture->shared.ring);
         fixture_lose(fixture, id);
         (void)fixture_step(fixture);
+        assert_int_equal(ring_read(&fixture->shared.ring)->member[id - 1].state, RING_MEMBER_DOWN);
+        assert_int_equal(read->member[id - 1].state, RING_MEMBER_OK);
         fixture_adopt(fixture);
         (void)fixture_step(fixture);
     }
-    assert_int_equal(fixture->retired_count, CONTROL_RINGS - 1);
-    const struct ring *current = ring_read(&fixture->shared.ring);
-    uint64_t revision = current->revision;
-    fixture_lose(fixture, 5);
-    assert_true(fixture_step(fixture) == fixture->now_ns);
-    assert_ptr_equal(ring_read(&fixture->shared.ring), current); /* no place yet */
-    fixture_release(fixture);
-    (void)fixture_step(fixture);
-    assert_true(ring_read(&fixture->shared.ring)->revision == revision + 1);
-    assert_int_equal(ring_read(&fixture->shared.ring)->member[4].state, RING_MEMBER_DOWN);
     fixture_control_end(fixture);
 }
 
@@ -125,7 +118,7 @@ TEST_GROUP(membership_control)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_alone_serves_soon),
         cmocka_unit_test(the_next_ring_waits_until_every_worker_adopted_the_last),
-        cmocka_unit_test(a_ring_is_built_only_where_nobody_reads),
+        cmocka_unit_test(a_ring_is_built_at_once_where_nobody_reads),
         cmocka_unit_test(what_stands_in_the_way_is_cut_to_the_room_there_is),
         cmocka_unit_test(a_port_in_trouble_is_told),
         cmocka_unit_test(a_clock_that_steps_back_stops_nothing),

@@ -220,9 +220,9 @@ static void answers_without_room_are_counted(void **state)
         for (uint32_t i = 0; i < CONTROL_PACKETS_A_STEP; i++)
             fixture_info(fixture, worker, WIRE_INFO_RING, 0, 0, WIRE_LENGTH_MAX);
     (void)fixture_step(fixture);
-    assert_int_equal(fixture_drop_sent(fixture), SHARED_MAILBOX_SLOTS);
-    assert_true(fixture->control->counters.mailbox_full ==
-                4 * CONTROL_PACKETS_A_STEP - SHARED_MAILBOX_SLOTS);
+    const uint32_t room = SHARED_MAILBOX_SLOTS / 4 * 3; /* the rest is kept for Raft */
+    assert_int_equal(fixture_drop_sent(fixture), room);
+    assert_true(fixture->control->counters.mailbox_full == 4 * CONTROL_PACKETS_A_STEP - room);
     fixture_control_end(fixture);
 }
 
