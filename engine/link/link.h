@@ -75,6 +75,7 @@ struct link_common {
     uint64_t epoch;        /* of the worker's ring; 0 if max_lag was never on */
     uint64_t lease_ns;     /* the length of a read lease; 0: max_lag is off */
     uint64_t grants_until; /* when one ends that is granted now, in strides; 0: none is granted */
+    uint64_t renew_ns;     /* when to look for read leases to renew; 0: there are none */
     uint32_t sync_us;      /* that the worker's disk takes */
     bool needs_look;       /* some peer may be about to lag */
 };
@@ -107,6 +108,8 @@ struct link_lease {
     uint64_t epoch;         /* of the ring in which the peer granted it; 0: there is none */
     uint64_t granted_until; /* the last one to the peer, as link_common.grants_until */
     uint64_t peer_epoch;    /* the peer has this ring, or a newer one */
+    uint64_t earned_ns;     /* the end of the time that reads have earned (read_renewal.h) */
+    bool was_used;          /* by a read that has earned nothing yet */
     /* The owner's reasons to grant none: */
     bool is_suspect; /* the peer begins to lag */
     uint8_t leave;   /* enum link_leave */

@@ -19,6 +19,7 @@
 #include "engine/node/accounts.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
+#include "engine/replication/read_renewal.h"
 #include "engine/store/tx/lists.h"
 
 #define WORKER_WAITS      256u /* reads that may wait for a read index */
@@ -602,7 +603,10 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     if (TORC_UNLIKELY(set->disk != NULL))
         worker_write(worker, burst);
     chain_flush(&set->chains);
-    if (worker->links.lease_ns != 0)
+    if (worker->links.lease_ns != 0) {
+        if (worker->links.renew_ns != 0)
+            read_renewal_step(set, &worker->links, &burst->wake_ns);
         worker_measure_lag(worker, &burst->wake_ns);
+    }
     worker_end_step(worker, burst);
 }

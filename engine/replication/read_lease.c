@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/replication/read_lease.h"
 
+#include "engine/replication/read_renewal.h"
 #include "engine/replication/send/datagram.h"
 
 #define GRANTORS 3u
@@ -76,6 +77,7 @@ __attribute__((noinline)) bool read_lease_renew(struct vnode_set *set, uint32_t 
     if (state->reads_need != VNODE_NEEDS_READ_LEASE)
         return read_lease_suffices(set, vnode);
     state->grantor = best_grantor(set, vnode);
+    read_renewal_note_use(set, state->grantor);
     const uint64_t now_ns = set->chains.now_ns, until_ns = end_ns(set, vnode, state->grantor);
     const uint64_t half_ns = set->ring->read_lease_ns / 2;
     if (now_ns < until_ns)

@@ -35,10 +35,12 @@ static inline bool read_lease_use(struct vnode_set *set, uint32_t vnode)
         return true;
     }
     if (TORC_LIKELY(state->reads_need == VNODE_NEEDS_READ_LEASE)) {
-        const struct link_lease *lease = &set->chains.link[state->grantor].lease;
+        struct link_lease *lease = &set->chains.link[state->grantor].lease;
         if (TORC_LIKELY(set->chains.now_ns < lease->half_ns &&
-                        lease->epoch >= set->chains.chain[vnode].epoch))
+                        lease->epoch >= set->chains.chain[vnode].epoch)) {
+            lease->was_used = true;
             return true;
+        }
     }
     return read_lease_renew(set, vnode);
 }

@@ -32,6 +32,13 @@ uint64_t host_add_driver(const struct host_config *config, struct node_memory_te
     return terms->bytes;
 }
 
+static uint64_t links_of_worker(const struct node_config *engine)
+{
+    const uint64_t neighbours = UINT64_C(3) * engine->vnodes_max + 4;
+    const uint64_t peers = (uint64_t)(engine->members_max - 1) * TORC_WORKERS_MAX;
+    return neighbours < peers ? neighbours : peers;
+}
+
 /*
  * A full node starts only with a store that is as large as the one it filled. So what a node needs
  * beyond release 0.3.0, the first with memory.total, must not come out of the store. The spare
@@ -45,9 +52,7 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
 {
     const uint64_t places = node_places(engine);
     const bool has_logs = host_keeps_logs(config);
-    const uint64_t neighbours = UINT64_C(3) * engine->vnodes_max + 4;
-    const uint64_t peers = (uint64_t)(engine->members_max - 1) * TORC_WORKERS_MAX;
-    const uint64_t links = neighbours < peers ? neighbours : peers;
+    const uint64_t links = links_of_worker(engine);
     struct arena kept_reads = {0};
     (void)kept_reads_create(&kept_reads, (uint64_t)engine->store_blocks * QUOTA_BLOCK_BYTES);
     const uint64_t control =
@@ -66,9 +71,10 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
  * comes out of the rest of PROGRAM_BYTES, which it lowers by about 1 MiB at most. If a structure
  * grows, host_fit_test fails until its bytes are added here.
  */
-static uint64_t growth_since_0_5(const struct node_config *engine)
+static uint64_t growth_since_0_5(const struct node_config *engine, const struct host_shape *shape)
 {
-    return (24u << 10) + UINT64_C(1018) * engine->members_max;
+    const uint64_t worker = 128 + 8 * links_of_worker(engine);
+    return (27u << 10) + UINT64_C(1082) * engine->members_max + shape->workers * worker;
 }
 
 static uint64_t growth_in_allowances(const struct host_config *config,
@@ -106,7 +112,8 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
     estimate->reserve_bytes = shape->workers * host_reserve_of(engine).bytes;
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
                             shape->workers * (THREADS_BYTES + reading) -
-                            growth_in_allowances(config, engine, shape) - growth_since_0_5(engine);
+                            growth_in_allowances(config, engine, shape) -
+                            growth_since_0_5(engine, shape);
     estimate->store_bytes =
         (uint64_t)shape->workers * engine->membership.kv_blocks * QUOTA_BLOCK_BYTES;
     return estimate->total_bytes;
