@@ -3,8 +3,9 @@
  * The holders of a partition during its split (rules D13 to D15 in docs/internals/divisions.md).
  *
  * A chain on disk with min_members 2 takes one write and splits. At any step, nodes crash or lose
- * their disks, and later start again. All nodes learn of a change of the chain at once: resize.pml
- * has late rings, and copies.pml has the choice of the log from which a chain resumes.
+ * their disks, and later start again. The leader may also take any member for lagging (rule F5).
+ * All nodes learn of a change of the chain at once: resize.pml and lag.pml have late rings, and
+ * copies.pml has the choice of the log from which a chain resumes.
  *
  * The write is acknowledged with two copies, and one lost disk never costs it. All members split at
  * the same entry. Once the faults stop, the split ends.
@@ -21,11 +22,13 @@
 #define ENDS_EARLY       5 /* END does not wait for former members */
 #define NO_REJOIN        6 /* not even a former member joins after MOVE */
 #define COMMIT_LOGGED    7 /* the commit index of DIVIDE reaches the disk before HEIR */
+#define LAGS_BELOW_FLOOR 8 /* a lagging member leaves a split that cannot spare it */
+#define LAGS_AS_JOINER   9 /* it stays the joiner of a split, and may be promoted before END */
 #ifndef BUG
 #define BUG 0
 #endif
 
-mtype = {BEFORE, MOVES, ENDED, FULL, FORMER, OUTSIDE};
+mtype = {BEFORE, MOVES, ENDED, FULL, FORMER, OUTSIDE, LAGGING};
 
 mtype phase = BEFORE;
 mtype role[NODES] = FULL;
@@ -46,11 +49,12 @@ bool has_heir[NODES]; /* it has moved them all, and synced HEIR */
 #define COUNT(is)     (is(0) + is(1) + is(2))
 #define IS_FULL(n)    (role[n] == FULL)
 #define IS_FORMER(n)  (role[n] == FORMER)
+#define IS_LAGGING(n) (role[n] == LAGGING)
 #define IS_AWAITED(n) (IS_FORMER(n) && !down[n])
 #define LENGTH(n)     (has_write[n] + divides[n])
 #define IS_BEHIND(n)  (IS_FULL(n) && LENGTH(n) < LENGTH(head))
 #define IS_UNSPLIT(n) (IS_FULL(n) && !has_heir[n])
-#define HOLDS(n)      (role[n] != OUTSIDE && has_write[n])
+#define HOLDS(n)      ((IS_FULL(n) || IS_FORMER(n)) && has_write[n])
 
 bool read_only;
 
@@ -58,6 +62,7 @@ bool read_only;
 #define MUST_DIVIDE \
     (phase == MOVES && BUG != NEVER_SHORT && (COUNT(IS_FORMER) == 0 || BUG == ALWAYS_SHORT))
 #define COMMITS (SERVES && (!read_only || MUST_DIVIDE))
+#define MAY_LAG(n) (faults < FAULTS && phase != ENDED && IS_FULL(n) && !read_only)
 
 byte i;
 
@@ -106,9 +111,20 @@ end:
         settle() }
     :: d_step { down[me] -> down[me] = false }
 
+    /* It lags, and keeps all that it has. A chain that cannot spare it remembers it as a holder,
+     * or keeps it while keys move. */
+    :: d_step { MAY_LAG(me) && (COUNT(IS_FULL) > MIN || (BUG == LAGS_BELOW_FLOOR && phase == MOVES)) ->
+        faults++;
+        role[me] = (phase == BEFORE || BUG == LAGS_AS_JOINER -> LAGGING : OUTSIDE);
+        settle() }
+    :: d_step { MAY_LAG(me) && COUNT(IS_FULL) == MIN && phase == BEFORE ->
+        faults++;
+        role[me] = FORMER;
+        settle() }
+
     :: d_step { !SERVES && IS_AWAITED(me) -> role[me] = FULL; settle() } /* the chain resumes */
     :: d_step { SERVES && !down[me] && !IS_FULL(me) && /* it joins */
-                (phase == BEFORE || (IS_FORMER(me) && BUG != NO_REJOIN)) ->
+                (phase == BEFORE || IS_LAGGING(me) || (IS_FORMER(me) && BUG != NO_REJOIN)) ->
         assert(divides[me] >= committed); /* a snapshot would have only the lower half */
         has_write[me] = has_write[head];
         divides[me] = divides[head];
@@ -128,7 +144,8 @@ active proctype chain()
         acknowledged = has_write[head];
         committed = divides[head] }
 
-    :: d_step { phase == BEFORE && !read_only && (acknowledged == has_write[head] || BUG == NO_DRAIN) ->
+    :: d_step { phase == BEFORE && !read_only && COUNT(IS_LAGGING) == 0 &&
+                (acknowledged == has_write[head] || BUG == NO_DRAIN) ->
         phase = MOVES }
     :: d_step { phase == MOVES && SERVES && COUNT(IS_UNSPLIT) == 0 &&
                 (COUNT(IS_FORMER) == 0 || BUG == ENDS_EARLY) ->
