@@ -13,11 +13,10 @@
 static const char usage[] =
     "usage: bench-pauses [--shapes=pair,three,five] [--trips=0.2,2,20] [--states=rest,...]\n"
     "           [--faults=crash,...] [--trials=1] [--seed=1] [--workers=1] [--partitions=16]\n"
-    "           [--misses=FILE] [--trace]\n"
+    "           [--limited] [--trace]\n"
     "Prints the slowest put and get in ms, for each state of a cluster and each fault. Each node\n"
-    "is the victim in so many trials. It exits with 1 if a cell misses its limit, or with "
-    "--misses\n"
-    "if the cells that miss are not exactly those in the file. --trace prints each ring.\n"
+    "is the victim in so many trials. It exits with 1 if a cell misses its limit.\n"
+    "--limited skips the cells that have none. --trace prints each ring.\n"
     "\n"
     "   or: bench-pauses [--trials=20] [--seed=1] [--leases=12] [--rate=2000] [--nodes=3]\n"
     "           [--workers=1] [--replicas=3] [--partitions=64] [--off] PATTERN\n"
@@ -26,7 +25,7 @@ static const char usage[] =
 
 /* The options of both forms, of the table, and of the rows. */
 enum { TRIALS, SEED, WORKERS, PARTITIONS, HELP };
-enum { SHAPES = HELP + 1, TRIPS, STATES, FAULTS, MISSES, TRACE };
+enum { SHAPES = HELP + 1, TRIPS, STATES, FAULTS, LIMITED, TRACE };
 enum { LEASES = TRACE + 1, RATE, NODES, REPLICAS, OFF, OPTIONS };
 
 static const struct option known[] = {{"trials", required_argument, NULL, TRIALS},
@@ -34,7 +33,7 @@ static const struct option known[] = {{"trials", required_argument, NULL, TRIALS
     {"partitions", required_argument, NULL, PARTITIONS}, {"help", no_argument, NULL, HELP},
     {"shapes", required_argument, NULL, SHAPES}, {"trips", required_argument, NULL, TRIPS},
     {"states", required_argument, NULL, STATES}, {"faults", required_argument, NULL, FAULTS},
-    {"misses", required_argument, NULL, MISSES}, {"trace", no_argument, NULL, TRACE},
+    {"limited", no_argument, NULL, LIMITED}, {"trace", no_argument, NULL, TRACE},
     {"leases", required_argument, NULL, LEASES}, {"rate", required_argument, NULL, RATE},
     {"nodes", required_argument, NULL, NODES}, {"replicas", required_argument, NULL, REPLICAS},
     {"off", no_argument, NULL, OFF}, {0}};
@@ -75,7 +74,7 @@ int main(int argc, char **argv)
         .trips = given[TRIPS],
         .states = given[STATES],
         .faults = given[FAULTS],
-        .misses = given[MISSES],
+        .only_limited = given[LIMITED] != NULL,
         .is_traced = given[TRACE] != NULL,
         .pattern = optind < argc ? argv[optind] : "*",
         .leases = number(LEASES, 12, 10000),

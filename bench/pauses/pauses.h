@@ -15,7 +15,7 @@ struct pauses_options {
     unsigned trials, seed, workers, partitions;
     /* Of the table. */
     const char *shapes, *trips, *states, *faults; /* names with commas between them; NULL: all */
-    const char *misses; /* the file of the cells that may miss their limit, or NULL */
+    bool only_limited;                            /* skip the cells that have no limit */
     bool is_traced;
     /* Of the rows. */
     const char *pattern;

@@ -2,6 +2,7 @@
  *
  * The table of pauses. It has a cell for each shape of cluster, round trip, state and fault, and
  * each cell has a limit. The clusters have the shipped settings and timers, and a sync takes 1 ms.
+ * The pair has lag_copies: 1.
  */
 #include <err.h>
 #include <stdlib.h>
@@ -12,9 +13,7 @@
 #include "bench/pauses/trial.h"
 #include "engine/wire/level.h"
 
-#define NO_LIMIT      UINT64_MAX
-/* A listed cell may miss only at some moments, so it gets this many trials per node to show it. */
-#define LISTED_TRIALS 12u
+#define NO_LIMIT UINT64_MAX
 
 enum shape { PAIR, THREE, FIVE, SHAPES };
 static const char *const shape_names[SHAPES + 1] = {"pair", "three", "five"};
@@ -24,8 +23,6 @@ static const char *const fault_names[FAULTS + 1] = {
 
 struct table {
     const struct pauses_options *options;
-    FILE *misses;     /* or NULL */
-    FILE *complaints; /* about cells that differ from that file */
     unsigned judged, missed, trials;
 };
 
@@ -48,21 +45,6 @@ static void check_choice(const char *list, const char *const *names)
     for (; *names != NULL; names++)
         (void)fprintf(stderr, "  %s\n", *names);
     exit(2);
-}
-
-/* A line of the file is a row's name, such as "three 0.2 join", and a list of faults. */
-static bool is_listed(FILE *misses, const char *row, enum fault fault)
-{
-    char line[256];
-    const size_t bytes = strlen(row);
-    if (misses == NULL)
-        return false;
-    for (rewind(misses); fgets(line, sizeof line, misses) != NULL;) {
-        line[strcspn(line, "\r\n")] = 0;
-        if (strncmp(line, row, bytes) == 0 && line[bytes] == ' ')
-            return is_chosen(line + bytes + 1, fault_names[fault]);
-    }
-    return false;
 }
 
 /* There is no limit for a second fault, and none while the last release's level is in force. */
@@ -89,6 +71,7 @@ static struct world_config config_of(
     struct world_config config = shape == PAIR ? world_shipped_pair() : world_shipped();
     config.members = shape == FIVE ? 5 : config.nodes + ((traits & NEEDS_SPARE) != 0);
     config.nodes = config.members + ((traits & GROWS) != 0);
+    config.lag_copies = shape == PAIR ? 1 : 0;
     config.racks = (traits & HAS_RACKS) != 0 ? 2 : 0;
     config.older = (traits & UPGRADES) != 0 ? ~0u : 0;
     config.older_level = LEVEL_MAX - 1;
@@ -111,24 +94,22 @@ static struct world_config config_of(
 static void print_cell(struct table *table, struct trial *trial, const char *row, enum fault fault)
 {
     const uint64_t limit = limit_ns(trial, fault);
-    const bool may_miss = is_listed(table->misses, row, fault);
-    const unsigned per_node = may_miss ? LISTED_TRIALS : table->options->trials;
-    const unsigned trials = fault == NO_FAULT ? 1 : per_node * trial->config.nodes;
-    if (limit == NO_LIMIT && table->misses != NULL) { /* a test has nothing to judge here */
+    const unsigned trials = fault == NO_FAULT ? 1 : table->options->trials * trial->config.nodes;
+    if (limit == NO_LIMIT && table->options->only_limited) {
         printf("%10s ", "-");
         return;
     }
     struct pause worst = {0};
-    bool misses = false;
-    for (unsigned number = 0; number < trials && !(misses && table->misses != NULL); number++) {
+    for (unsigned number = 0; number < trials; number++) {
         if (trial->is_traced)
             printf("\n# %s %s, trial %u\n", row, fault_names[fault], number);
         const struct pause pause = trial_run(trial, fault, number);
         worst = (struct pause){MAX(worst.put_ns, pause.put_ns), MAX(worst.get_ns, pause.get_ns),
             worst.failed + pause.failed};
-        misses = limit != NO_LIMIT && (worst.failed > 0 || MAX(worst.put_ns, worst.get_ns) > limit);
         table->trials++;
     }
+    const bool misses =
+        limit != NO_LIMIT && (worst.failed > 0 || MAX(worst.put_ns, worst.get_ns) > limit);
     char text[48] = "stop";
     if (worst.failed == 0)
         (void)snprintf(text, sizeof text, "%lu/%lu", (worst.put_ns + MS / 2) / MS,
@@ -136,12 +117,6 @@ static void print_cell(struct table *table, struct trial *trial, const char *row
     printf("%10s%c", text, misses ? '*' : ' ');
     table->judged += limit != NO_LIMIT;
     table->missed += misses;
-    if (misses && !may_miss)
-        (void)fprintf(table->complaints, "%s %s: %s misses the limit of %lu ms\n", row,
-            fault_names[fault], text, limit / MS);
-    if (!misses && may_miss)
-        (void)fprintf(table->complaints, "%s %s: it keeps its limit now, so remove it from %s\n",
-            row, fault_names[fault], table->options->misses);
 }
 
 static void print_block(struct table *table, enum shape shape, const char *trip)
@@ -184,13 +159,7 @@ int pauses_table(const struct pauses_options *options)
     check_choice(options->states, state_names);
     check_choice(options->faults, fault_names);
 
-    char *complaints = NULL;
-    size_t bytes = 0;
-    struct table table = {.options = options, .complaints = open_memstream(&complaints, &bytes)};
-    if (table.complaints == NULL)
-        err(2, "open_memstream");
-    if (options->misses != NULL && (table.misses = fopen(options->misses, "re")) == NULL)
-        err(2, "%s", options->misses);
+    struct table table = {.options = options};
     puts("The slowest put/get in ms. *: over the limit. stop: a call has failed.");
     for (const char *const *trip = trip_names; *trip != NULL; trip++)
         for (enum shape shape = 0; shape < SHAPES; shape++)
@@ -198,11 +167,5 @@ int pauses_table(const struct pauses_options *options)
                 print_block(&table, shape, *trip);
     printf("\n%u of %u cells miss their limit, in %u trials\n", table.missed, table.judged,
         table.trials);
-    (void)fclose(table.complaints);
-    if (table.misses != NULL) {
-        (void)fputs(complaints, stdout);
-        (void)fclose(table.misses);
-    }
-    free(complaints);
-    return bytes != 0 || table.judged == 0;
+    return table.missed != 0 || table.judged == 0;
 }

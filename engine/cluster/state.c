@@ -298,9 +298,11 @@ void state_apply(
         return;
     }
     const uint16_t level = state->level;
+    const uint64_t leased_pairs = state_leased_pairs(state);
     dispatch(state, command, result);
     if (result->changed || result->ring)
         state_follow_holders(state, result);
+    state_follow_leased_pairs(state, leased_pairs, result);
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;

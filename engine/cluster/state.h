@@ -555,6 +555,19 @@ static inline uint64_t state_max_lag_ns(const struct state *state)
     return state->max_lag.base_us * UINT64_C(1000) << state->max_lag.doublings;
 }
 
+static inline uint64_t state_read_lease_ns(const struct state *state)
+{
+    return state->max_lag.base_us * UINT64_C(1000) / 2;
+}
+
+/* The full members that the chain needs for writes while a member lags. */
+unsigned state_floor(const struct state *state, uint32_t place);
+/* F1, with max_lag: true if the chain's members need read leases. Only then may one be taken out.
+ */
+bool state_needs_read_lease(const struct state *state, uint32_t place);
+/* A bit for each class in which that holds for chains of two. 0 without max_lag. */
+uint64_t state_leased_pairs(const struct state *state);
+
 /* True from a member's LAG until the leader lets it return. */
 static inline bool state_is_lagging(const struct state_member *member)
 {
@@ -563,6 +576,10 @@ static inline bool state_is_lagging(const struct state_member *member)
 
 /* Whether the chain's joiner is a lagging member, and whether the tail may wait for it. */
 enum ring_lag state_chain_lag(const struct state *state, uint32_t place);
+/* True if the chain's joiner is catching up, so that a new chain epoch would interrupt it. */
+bool state_is_copying(const struct state *state, uint32_t place);
+/* F11: true if the member lags, and the chain does not need it as a joiner. */
+bool state_lag_bars_join(const struct state *state, uint32_t place, uint16_t slot);
 /* True if a LAG for that reason would make the chain stop waiting for the member (F5). */
 bool state_may_lag(const struct state *state, uint32_t place, uint16_t slot, enum wire_lag_why why);
 

@@ -142,8 +142,8 @@ void state_holder_strike(struct state *state, uint32_t place, uint16_t slot)
 bool state_has_enough_members(const struct state *state, uint32_t place)
 {
     const struct state_chain *chain = &state->chain[place];
-    /* F5: leaving a lagging member behind never costs the second copy. */
-    if ((chain->flags & STATE_CHAIN_LAGGING) != 0 && chain->length < 2)
+    /* F5: leaving a lagging member behind never costs a copy that the floor demands. */
+    if ((chain->flags & STATE_CHAIN_LAGGING) != 0 && chain->length < state_floor(state, place))
         return false;
     return chain->length >= state_class_of(state, place)->min_members;
 }
@@ -162,9 +162,13 @@ static bool must_be_read_only(const struct state *state, uint32_t place)
     if (!state_is_read_only(state, place))
         return false;
     /* The first commit outdates the copies of all former members. After a crash of all nodes, the
-     * member from which the chain has resumed would then have the only one. */
+     * member from which the chain has resumed would then have the only one. Above its floor, the
+     * chain does not wait for one that lags (F5). */
+    const bool is_below_floor = state->chain[place].length < state_floor(state, place);
+    const bool awaits_lagging = is_below_floor || state->level < LEVEL_0_6;
     for (unsigned i = 0; i < former->count; i++)
-        if (state_awaits_former(state, former->slot[i]))
+        if (state_awaits_former(state, former->slot[i]) &&
+            (awaits_lagging || !state_is_lagging(&state->member[former->slot[i]])))
             return true;
     return state_full_up(state, place) == 0;
 }

@@ -105,6 +105,8 @@ void state_apply_lag(
     struct state *state, const struct command_lag *command, struct state_result *result);
 void state_apply_max_lag(
     struct state *state, const struct command_max_lag *command, struct state_result *result);
+/* Follows each command. `before` is what state_leased_pairs was. */
+void state_follow_leased_pairs(struct state *state, uint64_t before, struct state_result *result);
 void state_apply_reason(
     struct state *state, const struct command_reason *reason, struct state_result *result);
 void state_apply_remove(

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The ring of the cluster state. Every node builds its own; the same state gives the same ring,
- * apart from RING_CHAIN_HOLDER.
+ * apart from RING_CHAIN_HOLDER and ousted_ago.
  */
 #include <string.h>
 
@@ -94,8 +94,11 @@ struct ring *build_ring(struct membership *m, void *memory)
     const char *why = NULL;
     TORC_ASSERT(state->claimed && state->epoch > m->ring.published);
     TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
-    for (uint16_t i = 0; i < state->slots; i++)
+    for (uint16_t i = 0; i < state->slots; i++) {
         m->ring.member[i] = ring_member_of(&state->member[i]);
+        m->ring.member[i].ousted_ago =
+            (uint32_t)earlier(state->epoch - m->lag.row[i].ousted, UINT32_MAX);
+    }
     m->ring.has_lost_writes = m->ring.has_held_copies = false;
     for (uint32_t p = 0; p < state->places; p++) {
         m->ring.chain[p] = ring_chain_of(state, p);
@@ -108,7 +111,8 @@ struct ring *build_ring(struct membership *m, void *memory)
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
     TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
     ring->max_lag_ns = state_max_lag_ns(state);
-    ring->read_lease_ns = state->max_lag.base_us * UINT64_C(1000) / 2;
+    ring->read_lease_ns = state_read_lease_ns(state);
+    ring->leased_pairs = state_leased_pairs(state);
     ring->had_read_leases = state->had_max_lag;
     ring->era = state->eras.lowest;
     ring->generation = history_generation(m);

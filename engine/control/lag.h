@@ -31,11 +31,39 @@ struct silence {
     struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silences, in falling order */
 };
 
-/* One member. All but the first three fields are in use only with max_lag. */
+/* What the chains make of one member. The leader works that out only for a member that is accused
+ * or lags, and only once for each state. */
+struct lag_standing {
+    uint64_t changes;       /* 1 + state.changes for which it holds; 0: none */
+    bool may_lag_by_link;   /* such a LAG would change a chain */
+    bool may_lag_by_disk;   /* likewise */
+    bool follows;           /* it is the joiner of a chain */
+    bool is_awaited;        /* a read-only chain has it as its joiner, or as a former member */
+    bool is_second_copy;    /* it is the joiner of a chain of one */
+    bool blocks_disk_chain; /* a chain on disk waits for it, and has min_members without it */
+    struct slot_set blocks; /* the members of such chains, on disk or not */
+    struct slot_set predecessors; /* the full members of the chains that it follows */
+};
+
+/* What a member takes part in, as a joiner or as a full member. The highest value counts. */
+enum lag_copy { LAG_COPY_NONE, LAG_COPY_RETURN, LAG_COPY_TRANSFER };
+
+/* F11 */
+struct lag_patience {
+    uint8_t copy;          /* enum lag_copy, after the last command */
+    uint8_t interrupted;   /* likewise, when it last began to lag */
+    uint8_t interruptions; /* of copies, by its lag */
+    uint64_t tried_ns;     /* when it last returned, or was excused */
+};
+
+/* One member. All but the first five fields are in use only with max_lag. */
 struct lag_row {
-    struct silence lasting; /* only the leader gets heartbeats */
-    uint32_t disk_ms;       /* that a sync took at its last comparison of disks */
-    uint32_t disk_looks;    /* comparisons in a row at which that was slow */
+    struct silence lasting;   /* only the leader gets heartbeats */
+    uint32_t disk_ms;         /* that a sync took at its last comparison of disks */
+    uint32_t disk_looks;      /* comparisons in a row at which that was slow */
+    struct back_off relapses; /* lags, isolations and early crashes; it outlasts incarnations */
+    bool is_counted; /* its present lag is among them, so what that leads to is no further one */
+    uint64_t disk_grew_ns; /* when a heartbeat last had a longer sync than the one before */
 
     /* What the member has said in LAG frames, as this incarnation. */
     uint64_t incarnation;
@@ -48,18 +76,33 @@ struct lag_row {
     uint64_t prompt_ns;  /* the last one that it answered within max_lag */
     uint64_t overdue_ns; /* the first one since that answer */
 
-    uint64_t must_adopt; /* epoch in which the other members of one of its chains last changed */
+    /* The last epochs in which these happened (lag_fence.c). */
+    uint64_t must_know;  /* one of its chains began to need read leases */
+    uint64_t must_adopt; /* that, or one of them lost a member */
+    uint64_t departed;   /* it left a chain; 0 once it is down */
+    uint64_t ousted;     /* it did so unasked, as any incarnation */
+
     uint64_t lagging_ns; /* since when it is a lagging member; 0: it is none */
     uint64_t left_ns;    /* when it last became one; it stays during the return */
     uint64_t accused_ns; /* the leader's: since when it is accused; 0: it is not */
     uint64_t well_ns;    /* likewise: since when the lagging member keeps up */
-    struct back_off relapses;
+    struct lag_patience patience;
+    struct lag_standing standing;
 };
 
 /* The full members of a chain before the last command. */
 struct lag_chain {
-    uint16_t length;
+    uint8_t length;
+    bool needs_read_lease;
     uint16_t slot[TORC_REPLICAS_MAX + 1];
+};
+
+/* This node's wait for the read leases that it granted before it left a chain. */
+struct lag_release {
+    uint64_t ended;   /* those of all rings before this epoch are over */
+    uint64_t awaited; /* that holds for this epoch */
+    uint32_t strides; /* after so many more; 0: it does not wait */
+    uint64_t stride_ends_ns;
 };
 
 struct lag_election {
@@ -93,6 +136,7 @@ struct lag {
     struct lag_noise noise;
 
     /* This node's reports. */
+    struct lag_release release;
     struct silence silence; /* as of the last check */
     uint64_t silence_ns;    /* the next check */
     uint64_t changed_ns;    /* when it last had something new to tell the voters */
@@ -126,6 +170,8 @@ bool lag_is_accuser(const struct membership *m, uint16_t slot);
 bool lag_is_prompt(const struct membership *m, uint16_t slot);
 /* How long a lagging member has to keep up before it returns, if it has had no relapse. */
 uint64_t lag_probation_ns(const struct membership *m);
+/* F13: from when on a hung disk or a silent link counts as stuck. UINT64_MAX without max_lag. */
+uint64_t lag_stuck_ms(const struct membership *m);
 /* True if the member has been lagging for more than that time. */
 bool lag_has_lasted(const struct membership *m, uint16_t slot, uint64_t ns);
 /* True if the member's syncs take that long, and far longer than those of half of the others. */
@@ -137,12 +183,28 @@ bool lag_disk_stays_slow(const struct membership *m, uint16_t slot);
 /* True if it does, and chains wait for it, as with durability `disk`. */
 bool lag_disk_delays_chains(const struct membership *m, uint16_t slot);
 
+/* ---- lag_fence.c ---- */
+
+/* For lag_applied. Notes who has left which chain. */
+void lag_fence_applied(struct membership *m, bool is_snapshot);
+/* The epoch that this node may report to the voters. */
+uint64_t lag_ring_to_report(const struct membership *m);
+/* Times the read leases that this node granted before it left a chain. Returns when to call it
+ * again. Call it at once if lag_release_may_begin. */
+uint64_t lag_release_step(struct membership *m);
+bool lag_release_may_begin(const struct membership *m);
+/* F4: true if the member's reads end with the read leases of its chains' present members. */
+bool lag_can_fence(const struct membership *m, uint16_t slot);
+
 /* ---- lag_reports.c ---- */
 
 /* Members that have not answered this node's workers for a long time. */
 const struct silence *lag_own_silence(struct membership *m);
 /* Time that this node's slowest disk takes for a sync, or has been waiting for one, in ms. */
 uint32_t lag_own_disk_ms(const struct membership *m);
+/* True while this node is about to stop, and so would rather be left behind than the member that
+ * it accuses. */
+bool lag_gives_way(const struct membership *m);
 void lag_receive(struct membership *m, const struct peer *peer, const struct wire_lag *frame);
 /* True if the workers have adopted a ring that the voters wait to hear of. */
 bool lag_has_adopted(const struct membership *m);

@@ -7,14 +7,26 @@
  * any. Each such frame is a question, whose answer shows how quickly the two nodes reach each
  * other. While nobody lags and no chain changes, none is sent.
  */
+#include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
 
 #define EXPIRY_HEARTBEATS 4u  /* findings that are not repeated for so long are forgotten */
 #define QUESTIONS_PER_LAG 32u /* to one member, at most */
-#define ASKED_AT_ONCE     16u /* leaves room for Raft in the mailbox */
+#define GIVE_WAY_LAGS                                                                              \
+    3u                    /* times max_lag: enough for the accusation of the other end, and a vote \
+                           */
+#define ASKED_AT_ONCE 16u /* leaves room for Raft in the mailbox */
 
 /* ---- for heartbeats ---- */
+
+/* F13. Returns as shared_worker.silent, but is more exact; 0 if the link is not stuck. */
+static uint32_t stuck_for(const struct membership *m, const struct shared_lag *lag)
+{
+    const uint32_t mute_ms = __atomic_load_n(&lag->mute_ms, __ATOMIC_RELAXED);
+    const bool is_late = __atomic_load_n(&lag->verdict, __ATOMIC_RELAXED) == LAG_LINK;
+    return is_late && mute_ms >= lag_stuck_ms(m) ? SHARED_ANSWERS + mute_ms : 0;
+}
 
 static uint32_t silent_of(const struct membership *m, uint16_t slot)
 {
@@ -25,6 +37,8 @@ static uint32_t silent_of(const struct membership *m, uint16_t slot)
             continue;
         const uint32_t silent = __atomic_load_n(&worker->silent[slot], __ATOMIC_RELAXED);
         longest = silent > longest ? silent : longest;
+        if (worker->lag != NULL)
+            longest = (uint32_t)later_of(longest, stuck_for(m, &worker->lag[slot]));
     }
     return longest;
 }
@@ -47,9 +61,12 @@ const struct silence *lag_own_silence(struct membership *m)
     struct silence *silence = &m->lag.silence;
     if (membership_now(m) < m->lag.silence_ns)
         return silence;
-    m->lag.silence_ns = membership_now(m) + m->config.data_away_ns / ISOLATION_LOOKS / 2;
-    *silence = (struct silence){0};
     const uint16_t self = own_slot(m);
+    const bool accuses = self != STATE_NO_SLOT && m->lag.row[self].findings.id[0] != 0;
+    const uint64_t every_ns =
+        accuses ? m->config.heartbeat_ns / 2 : m->config.data_away_ns / ISOLATION_LOOKS / 2;
+    m->lag.silence_ns = membership_now(m) + every_ns;
+    *silence = (struct silence){0};
     for (uint16_t i = 0; i < m->state.slots; i++) {
         /* a link to a former member may have the slot that this one got when it was added again */
         const uint32_t silent = i != self ? silent_of(m, i) : 0;
@@ -134,20 +151,23 @@ static bool takes_part(const struct membership *m)
            m->outside.removed_epoch == 0 && own_incarnation_is_up(m);
 }
 
+static bool has_ring_to_report(const struct membership *m)
+{
+    const struct lag_row *own = &m->lag.row[own_slot(m)];
+    return own->adopted < earlier(own->must_adopt, lag_ring_to_report(m));
+}
+
 bool lag_has_adopted(const struct membership *m)
 {
-    if (!takes_part(m))
-        return false;
-    const struct lag_row *own = &m->lag.row[own_slot(m)];
-    return own->adopted < own->must_adopt && m->ring.adopted >= own->must_adopt;
+    return takes_part(m) && (has_ring_to_report(m) || lag_release_may_begin(m));
 }
 
 static void update_own_row(struct membership *m)
 {
     const struct wire_lag_findings findings = own_findings(m);
-    if (lag_note_findings(m, own_slot(m), &findings) || lag_has_adopted(m))
+    if (lag_note_findings(m, own_slot(m), &findings) || has_ring_to_report(m))
         m->lag.changed_ns = membership_now(m);
-    m->lag.row[own_slot(m)].adopted = m->ring.adopted;
+    m->lag.row[own_slot(m)].adopted = lag_ring_to_report(m);
 }
 
 /* ---- questions and answers ---- */
@@ -158,6 +178,17 @@ static void send_own_row(struct membership *m, const struct peer *peer, struct w
     frame.adopted = own->adopted;
     frame.findings = own->findings;
     (void)packet_send(m, peer, WIRE_FRAME_LAG, &frame, sizeof frame);
+}
+
+/* Either end of a broken link may go, but chains must not be left to the one that stops. So for a
+ * moment it answers no question. Nobody believes it then, and it is replaced if it leads. */
+bool lag_gives_way(const struct membership *m)
+{
+    const struct wire_lag_findings *findings = &m->lag.row[own_slot(m)].findings;
+    const struct state_member *accused = state_member(&m->state, findings->id[0]);
+    return leave_is_wanted(m) && findings->why[0] == WIRE_LAG_LINK && accused != NULL &&
+           !state_is_lagging(accused) &&
+           membership_now(m) - m->lag.changed_ns < GIVE_WAY_LAGS * state_max_lag_ns(&m->state);
 }
 
 void lag_receive(struct membership *m, const struct peer *peer, const struct wire_lag *frame)
@@ -177,7 +208,8 @@ void lag_receive(struct membership *m, const struct peer *peer, const struct wir
     }
     if (frame->asked_ns != 0) {
         update_own_row(m);
-        send_own_row(m, peer, (struct wire_lag){.echo_ns = frame->asked_ns});
+        if (!lag_gives_way(m))
+            send_own_row(m, peer, (struct wire_lag){.echo_ns = frame->asked_ns});
     }
 }
 
@@ -242,12 +274,13 @@ uint64_t lag_step(struct membership *m)
     }
     if (!takes_part(m))
         return UINT64_MAX;
+    const uint64_t release_ns = lag_release_step(m);
     update_own_row(m);
     for (struct lag_row *row = m->lag.row; row < m->lag.row + m->state.slots; row++)
         if (membership_now(m) - row->heard_ns > EXPIRY_HEARTBEATS * m->config.heartbeat_ns)
             row->findings = (struct wire_lag_findings){0};
     const bool doubted = m->lag.election.doubts;
-    const uint64_t wake_ns = lag_election_step(m);
+    const uint64_t wake_ns = earlier(release_ns, lag_election_step(m));
     if (m->lag.election.doubts != doubted)
         update_own_row(m);
     return earlier(wake_ns, ask_members(m));

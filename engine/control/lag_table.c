@@ -7,12 +7,10 @@
 
 #include "engine/control/leader/leader.h"
 
-#define DISK_LOOKS     4u  /* and not a time, so that a leader that was paused isolates nobody */
-#define PROBATION_LAGS 25u /* times the setting */
-#define RELAPSE_PROBATIONS                                                                         \
-    4u                       /* a member that serves for so many after its return has recovered    \
-                              */
-#define NOISE_PROBATIONS 40u /* two members that lag within so many are a sign of noise */
+#define DISK_LOOKS        4u  /* and not a time, so that a leader that was paused isolates nobody */
+#define PROBATION_LAGS    25u /* times the setting */
+#define INTERRUPTIONS_MAX 24u /* a member then has hours */
+#define NOISE_PROBATIONS  40u /* two members that lag within so many are a sign of noise */
 
 void lag_create(struct membership *m, struct arena *arena)
 {
@@ -40,6 +38,7 @@ void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnatio
     const uint32_t bytes = heartbeat->frame.length - (uint32_t)sizeof *heartbeat -
                            wire_heartbeat_time_bytes(heartbeat);
     const struct wire_silent *silent = (const struct wire_silent *)(heartbeat + 1);
+    const uint32_t earlier_disk_ms = report->disk_ms;
     *report = (struct silence){.incarnation = incarnation,
         .adopted = heartbeat->adopted,
         .unlocked = (heartbeat->frame.flags & WIRE_HEARTBEAT_UNLOCKED) != 0};
@@ -49,6 +48,8 @@ void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnatio
         else
             report->silent[report->count++] = silent[i];
     }
+    if (report->disk_ms > earlier_disk_ms)
+        m->lag.row[slot].disk_grew_ns = membership_now(m);
 }
 
 bool lag_note_findings(
@@ -140,6 +141,13 @@ uint64_t lag_probation_ns(const struct membership *m)
     return later_of(earlier(usual_ns, m->config.data_away_ns), 2 * state_max_lag_ns(&m->state));
 }
 
+/* A healthy disk or thread now and then takes longer than the shortest leases. */
+uint64_t lag_stuck_ms(const struct membership *m)
+{
+    const uint64_t stuck_ms = later_of(m->config.lease_ns / 2 / 1000000, LAG_DISK_SLOW_MS);
+    return state_max_lag_ns(&m->state) != 0 ? stuck_ms : UINT64_MAX;
+}
+
 bool lag_has_lasted(const struct membership *m, uint16_t slot, uint64_t ns)
 {
     const uint64_t lagging_ns = m->lag.row[slot].lagging_ns;
@@ -166,8 +174,13 @@ static void follow_member(struct membership *m, uint16_t slot)
     struct lag_row *row = &m->lag.row[slot];
     if (row->incarnation != member->incarnation)
         *row = (struct lag_row){.lasting = row->lasting,
+            .relapses = row->relapses,
+            .is_counted = row->is_counted,
             .incarnation = member->incarnation,
-            .must_adopt = m->state.epoch};
+            .must_know = row->must_know,
+            .must_adopt = m->state.epoch,
+            .departed = row->departed,
+            .ousted = row->ousted};
     if (state_is_lagging(member) == (row->lagging_ns != 0))
         return;
     note_since(m, &row->lagging_ns, state_is_lagging(member));
@@ -175,36 +188,57 @@ static void follow_member(struct membership *m, uint16_t slot)
     row->well_ns = row->accused_ns = 0;
     if (!own_incarnation_is_up(m))
         return; /* this node replays old commands */
+    if (member->state != STATE_UP)
+        return;
     if (!state_is_lagging(member)) {
-        row->relapses.ended_ns = membership_now(m);
+        row->relapses.ended_ns = row->patience.tried_ns = membership_now(m);
+        row->is_counted = false;
         return;
     }
-    back_off_count(m, &row->relapses,
-        RELAPSE_PROBATIONS * lag_probation_ns(m) * back_off_factor(&row->relapses));
+    relapses_note_lag(m, slot);
+    row->patience.interrupted = row->patience.copy;
+    if (row->patience.copy != LAG_COPY_NONE && row->patience.interruptions < INTERRUPTIONS_MAX)
+        row->patience.interruptions++;
     lag_note_lagged(m, member);
     m->lag.lags++;
 }
 
-/* F4. Each member of a chain has to adopt the ring in which another one has come or gone. A new
- * order changes nothing, since any full member may grant a read lease. */
-static void follow_chain(struct membership *m, uint32_t place)
+/* F11. Call between two copies. A member keeps its longer time for as long as it needs it. */
+static void reset_unused_patience(struct membership *m, uint16_t slot)
+{
+    struct lag_row *row = &m->lag.row[slot];
+    if (row->lagging_ns == 0 && membership_now(m) - row->patience.tried_ns > m->config.data_away_ns)
+        row->patience.interruptions = 0;
+}
+
+/* Call while m->lag.chain still has the chains before the command. */
+static void follow_promotions(struct membership *m)
 {
     const struct state *state = &m->state;
-    const struct lag_chain before = m->lag.chain[place];
-    struct lag_chain *now = &m->lag.chain[place];
-    unsigned stayed = 0; /* a bit for each position */
-    for (unsigned i = 0; i < before.length; i++) {
-        const int position = state_position(state, place, before.slot[i]);
-        stayed |= position >= 0 ? 1u << position : 0;
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state->chain[p].length > m->lag.chain[p].length)
+            for (unsigned i = 0; i < state->chain[p].length; i++)
+                reset_unused_patience(m, state_replicas(state, p)[i].member);
+}
+
+static void follow_copies(struct membership *m)
+{
+    const struct state *state = &m->state;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        if (m->lag.row[i].patience.copy == LAG_COPY_NONE)
+            reset_unused_patience(m, i);
+        m->lag.row[i].patience.copy = LAG_COPY_NONE;
     }
-    now->length = state->chain[place].length;
-    TORC_ASSERT(now->length <= TORC_REPLICAS_MAX + 1);
-    const int changes = before.length + now->length - 2 * __builtin_popcount(stayed);
-    for (unsigned i = 0; i < now->length; i++) {
-        const int own_change = (stayed >> i & 1) == 0;
-        now->slot[i] = state_replicas(state, place)[i].member;
-        if (changes > own_change)
-            m->lag.row[now->slot[i]].must_adopt = state->epoch;
+    for (uint32_t p = 0; p < state->places; p++) {
+        if (!state_is_copying(state, p))
+            continue;
+        const enum lag_copy copy =
+            state_chain_lag(state, p) == RING_LAG_NONE ? LAG_COPY_TRANSFER : LAG_COPY_RETURN;
+        for (unsigned i = 0; i <= state->chain[p].length; i++) {
+            struct lag_patience *patience =
+                &m->lag.row[state_replicas(state, p)[i].member].patience;
+            patience->copy = (uint8_t)later_of(patience->copy, copy);
+        }
     }
 }
 
@@ -229,21 +263,14 @@ void lag_applied(struct membership *m, bool is_snapshot)
     struct lag *lag = &m->lag;
     if (state->max_lag.base_us == 0 && lag->max_lag.base_us == 0)
         return;
-    /* A snapshot hides what has changed, a division moves the places, and another setting changes
-     * the read leases of all chains. */
-    const bool is_all_new = is_snapshot || lag->places != state->places ||
-                            lag->max_lag.base_us != state->max_lag.base_us;
+    follow_promotions(m);
+    lag_fence_applied(m, is_snapshot);
     bool is_short = false;
-    lag->places = state->places;
     follow_max_lag(m);
-    for (uint16_t i = 0; i < state->slots; i++) {
+    for (uint16_t i = 0; i < state->slots; i++)
         follow_member(m, i);
-        if (is_all_new)
-            lag->row[i].must_adopt = state->epoch;
-    }
+    follow_copies(m);
     for (uint32_t p = 0; p < state->places; p++) {
-        if (is_all_new || state->chain[p].epoch == state->epoch)
-            follow_chain(m, p);
         is_short |= (state->chain[p].flags & STATE_CHAIN_LAGGING) != 0;
     }
     if (lag->short_since_ns != 0)

@@ -19,6 +19,7 @@ engine_sources += files('lag_election.c', 'lag_reports.c', 'lag_table.c', 'leade
   'report/lag_text.c')
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/forming.c', 'peers/presence.c', 'peers/reach.c', 'peers/relay.c')
+engine_sources += files('lag_fence.c', 'leader/stuck.c')
 engine_sources += files('leader/safe_stop.c', 'leader/try_leave.c')
 engine_sources += files('report/conditions.c', 'report/events.c', 'report/progress.c', 'report/readiness.c')
 engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/health.c', 'report/info.c',

@@ -90,7 +90,7 @@ static void link_add_state(struct link *link, struct wire_link_ack *ack)
     const struct link_common *common = link->common;
     ack->frame.epoch = common->epoch;
     ack->state = common->sync_us;
-    if (common->grants_until == 0 || link->lease.is_suspect || link->lease.leave != LINK_STAYS)
+    if (common->grants_until == 0 || link->lease.is_suspect || link->lease.is_ousted)
         return;
     ack->state |= WIRE_ACK_GRANTS;
     link->lease.granted_until = common->grants_until;

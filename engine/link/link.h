@@ -95,13 +95,6 @@ static inline struct link_timing link_timing_none(void)
     return (struct link_timing){.number = LINK_UNTIMED, .peer_sync_us = LINK_NO_NEWS};
 }
 
-/* If the next ring takes the peer out of a chain: with which ring it stops reading there. */
-enum link_leave {
-    LINK_STAYS,
-    LINK_LEAVES_WITH_THIS_RING, /* which names it as the leaver of each such chain */
-    LINK_LEAVES_WITH_NEXT_RING,
-};
-
 /* The read leases of both directions. */
 struct link_lease {
     uint64_t half_ns;       /* half of the one from the peer is over then */
@@ -112,7 +105,7 @@ struct link_lease {
     bool was_used;          /* by a read that has earned nothing yet */
     /* The owner's reasons to grant none: */
     bool is_suspect; /* the peer begins to lag */
-    uint8_t leave;   /* enum link_leave */
+    bool is_ousted;  /* the next ring takes it out of a chain unasked */
 };
 
 struct link {

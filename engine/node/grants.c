@@ -9,9 +9,8 @@
  * A peer that begins to lag gets no more read leases (lag.c), so there is seldom anything to wait
  * for.
  *
- * A member that leaves by plan stops reading one ring earlier, when it is named as the leaver. So
- * that ring is all it needs to have. Otherwise two workers that leave each other's chains at once
- * would each wait for the other to adopt the next ring.
+ * It waits only for a member that was taken out unasked. One that leaves by plan has stopped
+ * reading before the leader lets it go, and one that is down has no lease.
  *
  * The promises are timed by a clock that advances by at most a stride at a time, as in
  * cluster/lease.h. So a jump of the host's clock gains one stride, and the wait is that much
@@ -53,72 +52,34 @@ void worker_grants_stop(struct worker *worker)
     worker->links.grants_until = worker->grants.decide_ns = 0;
 }
 
-static bool is_full_member(const struct ring *ring, uint32_t place, struct ring_replica replica)
-{
-    for (uint8_t i = 0; place != RING_NO_PLACE && i < ring->chain_length[place]; i++)
-        if (ring_chain(ring, place)[i].member == replica.member &&
-            ring_chain(ring, place)[i].worker == replica.worker)
-            return true;
-    return false;
-}
-
-/* Returns where `next` has the chain that `ring` has at `place`, or RING_NO_PLACE. */
-static uint32_t place_in(const struct ring *next, const struct ring *ring, uint32_t place)
-{
-    const struct ring_class *class = ring_class_of(ring, place);
-    return ring_place(next, class->number, place - class->first);
-}
-
-/* Returns NULL if the worker has no link to that peer. */
-static struct link_lease *lease_of(const struct worker *worker, struct ring_replica peer)
-{
-    const uint32_t link =
-        worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
-    return link == WORKER_NO_LINK ? NULL : &worker->vnodes.chains.link[link].lease;
-}
-
-/* Marks the links to the full members that the next ring takes out of this worker's chains. It goes
- * by the rings, since a worker also grants for a chain that has found no slot yet. */
-static void mark_leavers(struct worker *worker, const struct ring *next)
-{
-    const struct ring *ring = worker->ring;
-    const struct ring_replica self = {worker_self(worker, ring), worker->number};
-    for (uint32_t place = 0; place < ring->partitions; place++) {
-        if (!is_full_member(ring, place, self))
-            continue;
-        const uint32_t next_place = place_in(next, ring, place);
-        for (uint8_t i = 0; i < ring->chain_length[place]; i++) {
-            const struct ring_replica peer = ring_chain(ring, place)[i];
-            if (is_full_member(next, next_place, peer))
-                continue;
-            struct link_lease *lease = lease_of(worker, peer);
-            const enum link_leave leave = ring->leaver[place] == i + 1 ? LINK_LEAVES_WITH_THIS_RING
-                                                                       : LINK_LEAVES_WITH_NEXT_RING;
-            /* If the peer leaves several chains, the later ring counts. */
-            if (lease != NULL && lease->leave < leave)
-                lease->leave = (uint8_t)leave;
-        }
-    }
-}
-
-/* F3, just before the worker adopts `next`: nobody whom that ring takes out of a chain can still
- * read there on this worker's promise. This does not rely on the marks on the links. */
+/* F3, just before the worker adopts `next`: no member that this ring leaves behind can still read
+ * on this worker's promise. This goes by the chains, and not by what the ring says of its members.
+ */
 static void assert_promises_kept(const struct worker *worker, const struct ring *next)
 {
     const struct ring *ring = worker->ring;
-    const struct ring_replica self = {worker_self(worker, ring), worker->number};
+    if (next->epoch != ring->epoch + 1 || next->partitions != ring->partitions)
+        return;
     for (uint32_t place = 0; place < ring->partitions; place++) {
-        if (!is_full_member(ring, place, self))
+        if (next->lagging[place] == RING_LAG_NONE || ring->lagging[place] != RING_LAG_NONE)
             continue;
-        for (uint8_t i = 0; i < ring->chain_length[place]; i++) {
-            const struct ring_replica peer = ring_chain(ring, place)[i];
-            const struct link_lease *lease = lease_of(worker, peer);
-            const struct ring *ends_reads = ring->leaver[place] == i + 1 ? ring : next;
-            TORC_ASSERT(lease == NULL || worker->grants.at >= lease->granted_until ||
-                        lease->peer_epoch >= ends_reads->epoch ||
-                        is_full_member(next, place_in(next, ring, place), peer));
-        }
+        const struct ring_replica peer = ring_chain(next, place)[next->chain_length[place]];
+        const uint32_t link =
+            worker->link_by_peer[(size_t)peer.member * worker->workers_max + peer.worker];
+        const struct link *links = worker->vnodes.chains.link;
+        TORC_ASSERT(link == WORKER_NO_LINK ||
+                    worker->grants.at >= links[link].lease.granted_until ||
+                    links[link].lease.peer_epoch >= next->epoch);
     }
+}
+
+/* The epoch from which on the member no longer uses the read leases that `next` would break. */
+static uint64_t ends_reads(const struct worker *worker, const struct ring *next, uint16_t member)
+{
+    /* Read leases of another length would be timed in other strides. */
+    const bool ends_all = next->read_lease_ns != worker->links.lease_ns;
+    return next->epoch -
+           (ends_all || member >= next->members ? 0 : next->member[member].ousted_ago);
 }
 
 bool worker_keeps_ring(struct worker *worker, const struct ring *next)
@@ -128,22 +89,14 @@ bool worker_keeps_ring(struct worker *worker, const struct ring *next)
     if (worker->links.lease_ns == 0)
         return false;
     const bool is_new = grants->awaited != next->revision;
-    if (is_new) {
-        grants->awaited = next->revision;
-        mark_leavers(worker, next);
-    }
-    /* Read leases of another length would be timed in other strides. */
-    const bool ends_all = next->read_lease_ns != worker->links.lease_ns;
+    grants->awaited = next->revision;
     const bool probes = is_new || chains->now_ns >= grants->probe_ns;
     bool keeps = grants->at < grants->forgotten_until;
     for (uint32_t i = 0; i < chains->links; i++) {
         struct link_lease *lease = &chains->link[i].lease;
-        if (ends_all)
-            lease->leave = LINK_LEAVES_WITH_NEXT_RING;
-        const struct ring *needed =
-            lease->leave == LINK_LEAVES_WITH_THIS_RING ? worker->ring : next;
-        if (lease->leave == LINK_STAYS || grants->at >= lease->granted_until ||
-            lease->peer_epoch >= needed->epoch)
+        const uint64_t needed = ends_reads(worker, next, chains->link[i].member);
+        lease->is_ousted = needed > worker->ring->epoch;
+        if (!lease->is_ousted || grants->at >= lease->granted_until || lease->peer_epoch >= needed)
             continue;
         keeps = true;
         if (probes) /* the answer names the peer's ring */
@@ -163,7 +116,7 @@ void worker_grants_follow_ring(struct worker *worker)
     const struct ring *ring = worker->ring;
     struct chain_set *chains = &worker->vnodes.chains;
     for (uint32_t i = 0; i < chains->links; i++) {
-        chains->link[i].lease.leave = LINK_STAYS;
+        chains->link[i].lease.is_ousted = false;
         if (ring->read_lease_ns != worker->links.lease_ns)
             chains->link[i].lease.granted_until = 0;
     }
@@ -175,8 +128,7 @@ void worker_grants_begin_link(struct worker *worker, struct link *link)
 {
     link->common = &worker->links;
     /* The ring that waits may take this peer out, too. */
-    link->lease.leave =
-        worker->grants.awaited > worker->revision ? LINK_LEAVES_WITH_NEXT_RING : LINK_STAYS;
+    link->lease.is_ousted = worker->grants.awaited > worker->revision;
 }
 
 void worker_grants_forget_link(struct worker *worker, const struct link *link)

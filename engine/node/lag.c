@@ -187,6 +187,19 @@ static void share_verdicts(struct worker *worker)
     worker->lag.has_news = false;
 }
 
+/* For rule F13, which cannot wait for the checks for silence. */
+static void share_mute_times(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    uint32_t *longest = blank_by_member(worker);
+    for (const struct link *link = chains->link; link < chains->link + chains->links; link++)
+        if (link->timing.number != LINK_UNTIMED)
+            longest[link->member] = (uint32_t)greater(
+                longest[link->member], (chains->now_ns - link->timing.sent_ns) / 1000000);
+    for (uint16_t i = 0; i < worker->members; i++)
+        __atomic_store_n(&worker->side->lag[i].mute_ms, longest[i], __ATOMIC_RELAXED);
+}
+
 /* If this worker receives nothing, its peers seem to lag one after the other, and the leader would
  * leave the first one behind. So if all members are overdue by then, they are accused together. */
 static void accuse_all_if_none_answers(struct worker *worker)
@@ -217,13 +230,16 @@ static __attribute__((noinline)) void look(struct worker *worker)
     worker->links.needs_look = false;
     if (worker->vnodes.disk != NULL)
         look_at_own_disk(worker);
-    bool became_late = false;
+    bool became_late = false, was_any_late = false;
     for (uint32_t i = 0; i < chains->links; i++) {
         const bool was_late = lag->peer[i].is_late;
         if (!chains->link[i].dead)
             look_at_link(worker, i, ran_ns);
         became_late |= lag->peer[i].is_late && !was_late;
+        was_any_late |= was_late;
     }
+    if (was_any_late)
+        share_mute_times(worker);
     if (became_late)
         accuse_all_if_none_answers(worker);
     if (lag->is_call_overdue || lag->retries != chains->counters->retry_in_flight)

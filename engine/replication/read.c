@@ -146,9 +146,8 @@ enum chain_result vnode_read_down(
     return CHAIN_TAKEN;
 }
 
-/* Without a lease, the head sends the read down the chain, and other members refuse it. */
-static void read_without_lease(struct vnode_set *set, uint32_t vnode,
-    const struct wire_frame *frame, struct vnode_client client)
+void read_without_lease(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    struct vnode_client client)
 {
     const struct chain *chain = &set->chains.chain[vnode];
     const struct wire_request *request = (const struct wire_request *)(frame + 1);

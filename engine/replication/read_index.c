@@ -153,13 +153,17 @@ bool vnode_wait(struct vnode_set *set, uint32_t vnode, const struct wire_frame *
     return true;
 }
 
-static void wait_answer(struct vnode_set *set, uint32_t vnode, const struct vnode_wait *wait)
+static const struct wire_frame *frame_of(const struct vnode_wait *wait)
 {
     static_assert(offsetof(struct vnode_wait, request) ==
                       offsetof(struct vnode_wait, frame) + sizeof wait->frame,
         "the request follows its frame, as in a packet");
-    const struct wire_frame *frame =
-        (const void *)((const uint8_t *)wait + offsetof(struct vnode_wait, frame));
+    return (const void *)((const uint8_t *)wait + offsetof(struct vnode_wait, frame));
+}
+
+static void wait_answer(struct vnode_set *set, uint32_t vnode, const struct vnode_wait *wait)
+{
+    const struct wire_frame *frame = frame_of(wait);
     if (!machine_read_snapshot(set, vnode, frame, (struct vnode_client){wait->client, wait->life}))
         machine_read(set, vnode, frame, (const struct wire_request *)wait->request, wait->client);
 }
@@ -225,6 +229,18 @@ enum chain_result vnode_read_index_request(
     return CHAIN_TAKEN;
 }
 
+static void waits_go_without_lease(struct vnode_set *set, uint32_t vnode)
+{
+    for (uint16_t number = waits_take(set, vnode); number != VNODE_NO_WAIT;) {
+        const struct vnode_wait *wait = &set->wait[number];
+        const uint16_t next = wait->next;
+        read_without_lease(
+            set, vnode, frame_of(wait), (struct vnode_client){wait->client, wait->life});
+        wait_free(set, number);
+        number = next;
+    }
+}
+
 /* Takes the answer to this member's request. */
 static void index_take(
     struct vnode_set *set, uint32_t vnode, const struct wire_read_index_reply *reply)
@@ -234,6 +250,12 @@ static void index_take(
     if (reply->number != state->read_asked || state->read_asked == state->read_answered)
         return; /* a repetition */
     state->read_answered = reply->number;
+    /* F1: nobody else could grant a read lease, so the reads go the way that needs none. */
+    if (reply->status == TORC_STATUS_NO_LEASE && chain->length == 2 &&
+        state->reads_need == VNODE_NEEDS_READ_LEASE) {
+        waits_go_without_lease(set, vnode);
+        return;
+    }
     if (reply->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,
             reply->status == TORC_STATUS_SETTLING ? chain_wait_status(chain, TORC_STATUS_SETTLING)

@@ -38,12 +38,18 @@ static uint32_t best_grantor(const struct vnode_set *set, uint32_t vnode)
     return best;
 }
 
+static unsigned shortest_leased(const struct ring *ring, const struct chain *chain)
+{
+    return (ring->leased_pairs >> chain->class & 1) != 0 ? 2 : 3;
+}
+
 void read_lease_follow_chain(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     const bool may_be_left_out = set->ring != NULL && set->ring->read_lease_ns != 0 &&
-                                 chain->length >= 3 && chain->position < chain->length;
+                                 chain->length >= shortest_leased(set->ring, chain) &&
+                                 chain->position < chain->length;
     state->reads_need = may_be_left_out ? VNODE_NEEDS_READ_LEASE : VNODE_NEEDS_LEASE;
     if (set->distrusts_clock)
         state->reads_need = VNODE_NEEDS_ROUND;

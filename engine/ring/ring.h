@@ -60,7 +60,7 @@ enum ring_chain_flag {
     RING_CHAIN_REVIVED = 32,   /* it has continued from one (B6, B7) */
     RING_CHAIN_READ_ONLY = 64, /* it appends and commits nothing (N1) */
     /* This node has left the chain, but still has every committed write (N2). It is the only thing
-     * in which the rings of two nodes differ. */
+     * in which the chains of two nodes differ. */
     RING_CHAIN_HOLDER = 128,
 };
 
@@ -102,7 +102,9 @@ struct ring_member {
     uint16_t rack;   /* 0: none is named */
     bool is_named;   /* in a configuration: the address is that of a host name, and may change */
     bool is_witness; /* in a configuration: it holds no replica */
-    uint8_t reserved[4];
+    /* Epochs since it may last have been taken out of a chain unasked (F3). A node that has
+     * installed a snapshot has to assume a later time than others. 0 in an image. */
+    uint32_t ousted_ago;
     struct ipv6 ipv6; /* if address.ip is a handle */
 };
 
@@ -276,7 +278,8 @@ struct ring {
     /* Both are 0 if max_lag is off. The first grows while many members lag. The second changes
      * only with the setting, and then all chains get a new epoch. */
     uint64_t max_lag_ns, read_lease_ns;
-    bool had_read_leases; /* max_lag is on, or ever was */
+    uint64_t leased_pairs; /* a bit for each class whose chains of two need read leases (F1) */
+    bool had_read_leases;  /* max_lag is on, or ever was */
     struct ring_division division;
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */

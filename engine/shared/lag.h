@@ -20,6 +20,7 @@ enum lag_verdict {
 /* The worker raises shared_worker.reports when a member begins or ceases to lag. */
 struct shared_lag {
     uint32_t verdict; /* enum lag_verdict */
+    uint32_t mute_ms; /* with LAG_LINK: the age of the oldest packet that it has not answered */
 };
 
 /* True if a disk is slow beside another one. If all disks are equally slow, as on a shared device,

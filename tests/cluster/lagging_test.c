@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the leader and the voters do about a member that lags (rules F4 to F8). All times are
- * simulated, with a lease of 400 ms, and so a max_lag of 10 ms.
+ * What the leader and the voters do about a member that lags (rules F4 to F8, and F11 to F13).
+ * All times are simulated, with a lease of 400 ms, and so a max_lag of 10 ms.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,8 +26,9 @@
 #define PROBATION_NS (250 * MS)
 #define BEGIN(...)                                                                                 \
     sick_begin((struct world_config){.max_lag_ns = WORLD_MAX_LAG_AUTO, __VA_ARGS__}, 1000)
-#define ON_DISK .class.durability = RING_DURABILITY_DISK
-#define PAIR    .replicas = 2, .witness = 3
+#define ON_DISK    .class.durability = RING_DURABILITY_DISK
+#define PAIR       .replicas = 2, .witness = 3
+#define AT_LEVEL_5 .older = ~0u, .older_level = LEVEL_0_5
 
 static bool lags(const struct sick *sick, unsigned id)
 {
@@ -260,11 +261,11 @@ static void a_fault_that_lasts_causes_no_second_pause(void **unused)
 
 /* ---- F4 ---- */
 
-/* It still believes in a chain of two, in which it reads without a read lease. */
+/* At level 5, it still believes in a chain of two, in which it reads without a read lease. */
 static void a_member_stays_until_it_knows_its_chains(void **unused)
 {
     (void)unused;
-    struct sick sick = BEGIN(.partitions = 1);
+    struct sick sick = BEGIN(.partitions = 1, AT_LEVEL_5);
     const struct state *state = world_state(sick.world, world_leader(sick.world));
     const unsigned head = state->member[state_replicas(state, 0)[0].member].id;
     const unsigned first = head == world_leader(sick.world) ? head : sick_follower(&sick, head);
@@ -285,8 +286,13 @@ static void speed_never_costs_the_second_copy(void **unused)
 {
     (void)unused;
     struct sick sick = BEGIN(.seed = 1);
-    suspect(&sick, 1);
-    assert_false(world_accuse(sick.world, 2));
+    const unsigned first = sick_follower(&sick, 1);
+    suspect(&sick, first);
+    sick_run(&sick, 10 * MS);
+    assert_true(world_accuse(sick.world, sick_follower(&sick, first)));
+    sick_run(&sick, LEASE_NS);
+    await_whole(&sick);
+    assert_int_equal(sick.fewest, 2);
     sick_end(&sick);
 
     sick = BEGIN(.class.min_members = 3);
@@ -311,14 +317,13 @@ static void nor_the_second_rack(void **unused)
     sick_end(&sick);
 }
 
-/* The leader's chains have two members then, which need no read leases. */
-static void a_crash_after_a_false_suspicion_costs_one_lease(void **unused)
+static void a_crash_after_a_false_suspicion_costs_no_lease(void **unused)
 {
     (void)unused;
     struct sick sick = BEGIN(.seed = 1);
     suspect(&sick, sick_follower(&sick, 1));
     sick_strike(&sick, world_leader(sick.world), SICK_CRASH, 2 * LEASE_NS);
-    assert_pause(&sick, LEASE_NS + 110 * MS);
+    assert_pause(&sick, 50 * MS);
     assert_int_equal(world_newest(sick.world)->chain[0].length, 2);
     sick_end(&sick);
 }
@@ -499,6 +504,88 @@ static void a_spare_node_replaces_a_member_whose_lag_lasts(void **unused)
     sick_end(&sick);
 }
 
+/* ---- F11 and F12 ---- */
+
+static uint32_t replicas_of(const struct sick *sick, unsigned id)
+{
+    const struct state *state = world_newest(sick->world);
+    uint32_t count = 0;
+    for (uint32_t p = 0; p < state->places; p++)
+        count += state_position(state, p, state_slot(state, id)) >= 0;
+    return count;
+}
+
+/* Node 4 joins. The low bandwidth stands for large partitions, so a copy takes about a second. */
+static struct sick begin_long_join(void)
+{
+    struct world_config config = world_shipped();
+    config.members = config.nodes++;
+    config.partitions = 2;
+    struct sick sick = sick_begin(config, 200);
+    const struct wire_transfer_limits limits = {
+        .fields = WIRE_TRANSFERS_BANDWIDTH, .bandwidth = 65536};
+    struct wire_admin command = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    memcpy(command.bucket, &limits, sizeof limits);
+    assert_int_equal(load_admin(sick.load, &command), TORC_STATUS_OK);
+    command = (struct wire_admin){.verb = WIRE_VERB_ADD,
+        .id = 4,
+        .ip = world_address(4, 0).ip,
+        .port = WORLD_PORT,
+        .workers = 1,
+        .name = "n4"};
+    assert_int_equal(load_admin(sick.load, &command), TORC_STATUS_OK);
+    for (unsigned i = 0; i < 500 && state_replicas_of(world_newest(sick.world), 3) == 0; i++)
+        sick_run(&sick, 10 * MS);
+    return sick;
+}
+
+/* The stalls come so often that neither a copy nor a probation fits between two. */
+static void a_copy_ends_beside_frequent_stalls(void **unused)
+{
+    (void)unused;
+    for (unsigned id = 1; id <= 4; id++) {
+        struct sick sick = begin_long_join();
+        unsigned stalls = 0;
+        for (; stalls < 40 && replicas_of(&sick, 4) == 0; stalls++) {
+            sick_strike(&sick, id, SICK_FREEZE, 50 * MS);
+            sick_run(&sick, 150 * MS);
+        }
+        assert_in_range(stalls, 4, 39);
+        assert_pause(&sick, 80 * MS);
+        sick_end(&sick);
+    }
+}
+
+/* ---- F13 ---- */
+
+static void a_stuck_member_that_cannot_be_spared_costs_two_leases(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 4; i++) {
+        struct sick sick = sick_begin(world_shipped_pair(), 200);
+        unsigned id = 1 + i % 2;
+        if (i < 2)
+            sick_strike(&sick, id, SICK_HUNG_DISK, 0);
+        else
+            world_lose_if(sick.world, is_data_to, &id);
+        sick_run(&sick, 3 * LEASE_NS);
+        assert_pause(&sick, 2 * LEASE_NS);
+        assert_int_equal(sick.fewest, 1);
+        sick_end(&sick);
+    }
+}
+
+static void one_that_makes_progress_within_a_lease_stays(void **unused)
+{
+    (void)unused;
+    struct sick sick = sick_begin(world_shipped_pair(), 200);
+    disk_sim_sick(world_disk(sick.world, 1), world_now_ns(sick.world) + LEASE_NS * 3 / 4, 0);
+    sick_run(&sick, LEASE_NS);
+    sick_strike(&sick, 1, SICK_SLOW_DISK, 3 * LEASE_NS);
+    assert_int_equal(sick.fewest, 2);
+    sick_end(&sick);
+}
+
 /* ---- operators ---- */
 
 static void only_a_lag_that_lasts_needs_an_operator(void **unused)
@@ -675,7 +762,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_member_stays_until_it_knows_its_chains),
         cmocka_unit_test(speed_never_costs_the_second_copy),
         cmocka_unit_test(nor_the_second_rack),
-        cmocka_unit_test(a_crash_after_a_false_suspicion_costs_one_lease),
+        cmocka_unit_test(a_crash_after_a_false_suspicion_costs_no_lease),
         cmocka_unit_test(the_last_member_waits_for_the_lagging_one),
         cmocka_unit_test(the_crash_of_a_pairs_leader_costs_one_lease),
         cmocka_unit_test(a_new_leader_is_replaced_as_quickly),
@@ -687,6 +774,9 @@ TEST_GROUP(lagging)
         cmocka_unit_test(slow_disks_everywhere_cost_no_copy_and_no_leader),
         cmocka_unit_test(a_slow_network_does_neither),
         cmocka_unit_test(a_spare_node_replaces_a_member_whose_lag_lasts),
+        cmocka_unit_test(a_copy_ends_beside_frequent_stalls),
+        cmocka_unit_test(a_stuck_member_that_cannot_be_spared_costs_two_leases),
+        cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),
         cmocka_unit_test(only_a_lag_that_lasts_needs_an_operator),
         cmocka_unit_test(one_command_turns_it_on_after_an_upgrade),
         cmocka_unit_test(the_command_overrides_the_configuration),

@@ -53,9 +53,11 @@ test('bench-pauses', bench_pauses, args: ['--trials=1', '--leases=2', '*crash'],
 foreach shape : ['pair', 'three', 'five']
   foreach trip : ['0.2', '2', '20']
     test('pauses-@0@-@1@ms'.format(shape, trip), bench_pauses, timeout: 300,
-      args: ['--shapes', shape, '--trips', trip, '--misses', files('../../bench/pauses/misses.txt')],
+      args: ['--shapes', shape, '--trips', trip, '--limited'],
       suite: trip == '0.2' and shape != 'five' ? 'slow' : ['bench', 'long'])
   endforeach
+  test('pauses-@0@-workers'.format(shape), bench_pauses, timeout: 600,
+    args: ['--shapes', shape, '--trips', '0.2', '--workers', '3', '--limited'], suite: ['bench', 'long'])
 endforeach
 
 test('shipped', executable('test-shipped', 'shipped_test.c', dependencies: [cluster_world_dep, host_config_dep]),

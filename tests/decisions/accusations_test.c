@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Whom the leader leaves behind, and when it lets that member return (rules F4, F6 and F8).
+ * Whom the leader leaves behind, and when it lets that member return (rules F6, F8, F11 to F13).
  */
 #include "tests/decisions/control.h"
 
@@ -79,14 +79,36 @@ static void a_member_stays_if_it_accuses_one_with_more_accusers(void **unused)
     THEN(member[F].lag = WIRE_LAG_NONE, take_out_of_chains(F), left_behind() == B);
 }
 
-static void the_target_of_a_transfer_has_more_time(void **unused)
+static void a_leader_that_stops_gives_way_for_a_moment(void **unused)
 {
     (void)unused;
-    CASE(add_chain("AB+C"), accuse(B, C), left_behind() == NOBODY);
-    THEN(row[C].accused_ns -= 40 * MS, left_behind() == C);
-    THEN(row[B].findings.why[0] = WIRE_LAG_DISK, left_behind() == NOBODY);
-    CASE(add_chain("AB+C"), accuse_of(C, C, WIRE_LAG_FULL), left_behind() == C);
+    CASE(accuse(A, B), m->lag.changed_ns = START_NS, left_behind() == B);
+    THEN(m->leave.is_allowed = true, left_behind() == NOBODY);
+    THEN(m->lag.changed_ns -= 30 * MS, left_behind() == B);
+    THEN(m->lag.changed_ns = START_NS, row[A].findings.why[0] = WIRE_LAG_DISK, left_behind() == B);
+    THEN(row[A].findings.why[0] = WIRE_LAG_LINK, mark_lagging(B), !lag_gives_way(m));
+    THEN(row[A].findings.id[0] = ID(STRANGER), !lag_gives_way(m));
+}
+
+static void each_interrupted_copy_doubles_a_members_time(void **unused)
+{
+    (void)unused;
+    CASE(row[C].patience.copy = LAG_COPY_TRANSFER, accuse(B, C), left_behind() == C);
+    THEN(row[C].patience.interruptions = 2, left_behind() == NOBODY);
+    THEN(row[C].accused_ns -= 29 * MS, left_behind() == NOBODY);
+    THEN(row[C].accused_ns -= MS, left_behind() == C);
+    CASE(row[C].patience.interruptions = 2, accuse(B, C), left_behind() == C);
+    THEN(row[C].patience.copy = LAG_COPY_RETURN, left_behind() == NOBODY);
+    THEN(accuse_of(C, C, WIRE_LAG_FULL), left_behind() == C);
     CASE(leave_c_behind(), add_chain("ABC"), accuse(B, C), left_behind() == C);
+}
+
+static void the_chains_are_visited_once_for_each_state(void **unused)
+{
+    (void)unused;
+    CASE(class->min_members = 3, accuse(B, C), left_behind() == NOBODY);
+    THEN(class->min_members = 2, left_behind() == NOBODY);
+    THEN(state->changes++, left_behind() == C);
 }
 
 /* True if C returns, after it has lagged and then kept up for so long. */
@@ -126,6 +148,13 @@ static void it_returns_at_once_if_it_is_needed(void **unused)
     CASE(announce_stop(B), returns_after(0) && m->lag.noise.seen_ns == 0);
     CASE(announce_stop(C), !returns_after(0));
     CASE(announce_stop(D), take_out_of_chains(D), !returns_after(0));
+    CASE(add_chain("A/C"), returns_after(0));
+    CASE(add_chain("C/A"), !returns_after(0));
+    CASE(add_chain("A+C"), returns_after(0));
+    THEN(row[C].relapses.times = 2, !returns_after(0));
+    THEN(row[C].patience.interrupted = LAG_COPY_TRANSFER, returns_after(0));
+    THEN(isolate(C), !returns_after(0));
+    CASE(mark_lagging(D), lagging_propose(m) && around.proposed.lag.id == ID(D));
 }
 
 static bool sees_noise(void)
@@ -155,6 +184,54 @@ static void a_lagging_member_keeps_its_chains_until_others_can_replace_it(void *
     THEN(isolate(D), !lagging_is_replaced(m, C));
 }
 
+static void a_lagging_holder_displaces_no_joiner_that_keeps_up_again(void **unused)
+{
+    (void)unused;
+    CASE(leave_c_behind(), mark_lagging(D), !lagging_yields_to_joiner(m, 0, D));
+    THEN(member[C].lag = WIRE_LAG_NONE, lagging_yields_to_joiner(m, 0, D));
+    THEN(!lagging_yields_to_joiner(m, 0, E));
+    THEN(set_chain("AB+C"), !lagging_yields_to_joiner(m, 0, D));
+}
+
+static bool is_stuck(uint16_t slot)
+{
+    (void)stuck_update(m);
+    return slot_set_has(&m->isolation.stuck, slot);
+}
+
+static void hang_disk(uint32_t for_ms)
+{
+    row[C].lasting.disk_ms = for_ms;
+    row[C].accused_ns = row[C].disk_grew_ns = membership_now(m);
+}
+
+static void report_silence(uint16_t by, uint16_t whom, uint32_t for_ms)
+{
+    row[by].lasting.silent[row[by].lasting.count++] =
+        (struct wire_silent){.id = ID(whom), .for_ms = for_ms};
+    accuse(by, whom);
+}
+
+static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused)
+{
+    (void)unused;
+    CASE(hang_disk(200), is_stuck(C) && !stuck_update(m));
+    THEN(pass(100 * MS), !is_stuck(C)); /* the sync has ended */
+    CASE(hang_disk(199), !is_stuck(C));
+    CASE(hang_disk(200), row[C].accused_ns = 0, !is_stuck(C));
+    CASE(hang_disk(200), state->max_lag.base_us = 0, !is_stuck(C));
+    CASE(hang_disk(200), class->min_members = 3, !is_stuck(C));
+    CASE(hang_disk(200), class->durability = RING_DURABILITY_MEMORY, !is_stuck(C));
+    CASE(hang_disk(200), leave_c_behind(), !is_stuck(C));
+    CASE(report_silence(B, C, 200), is_stuck(B) && is_stuck(C) && !is_stuck(A));
+    THEN(set_chain("AB+C"), is_stuck(C));
+    THEN(set_chain("AC+B"), is_stuck(C));
+    THEN(leave_c_behind(), !is_stuck(C));
+    CASE(report_silence(B, C, 199), !is_stuck(C));
+    CASE(report_silence(B, C, 200), row[B].findings.id[0] = 0, !is_stuck(C));
+    CASE(report_silence(B, D, 200), report_silence(B, STRANGER, 200), !is_stuck(B));
+}
+
 TEST_GROUP(accusations)
 {
     const struct CMUnitTest tests[] = {
@@ -163,11 +240,15 @@ TEST_GROUP(accusations)
         cmocka_unit_test(one_that_accuses_several_needs_a_second_accuser),
         cmocka_unit_test(the_gravest_credible_reason_counts),
         cmocka_unit_test(a_member_stays_if_it_accuses_one_with_more_accusers),
-        cmocka_unit_test(the_target_of_a_transfer_has_more_time),
+        cmocka_unit_test(a_leader_that_stops_gives_way_for_a_moment),
+        cmocka_unit_test(each_interrupted_copy_doubles_a_members_time),
+        cmocka_unit_test(the_chains_are_visited_once_for_each_state),
         cmocka_unit_test(a_member_returns_when_nothing_speaks_against_it),
         cmocka_unit_test(it_returns_at_once_if_it_is_needed),
         cmocka_unit_test(accusers_that_all_stay_late_are_noise),
         cmocka_unit_test(a_lagging_member_keeps_its_chains_until_others_can_replace_it),
+        cmocka_unit_test(a_lagging_holder_displaces_no_joiner_that_keeps_up_again),
+        cmocka_unit_test(a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease),
     };
     return GROUP_RUN(tests);
 }

@@ -32,6 +32,7 @@ static void allocate(void)
     state = &m->state;
     state_create(state, &case_arena, PLACES_MAX, TORC_REPLICAS_MAX, SLOTS_MAX);
     lag_create(m, &case_arena);
+    MAKE(m->isolation.record, SLOTS_MAX);
     MAKE(m->isolation.life, SLOTS_MAX);
     MAKE(m->leader.leaving, SLOTS_MAX);
     MAKE(m->leader.awaited_ns, PLACES_MAX);
@@ -71,6 +72,7 @@ void begin_as(uint16_t self)
     row[self].prompt_ns = 0;
     add_chain("ABC");
     lag_applied(m, true);
+    m->lag.release.ended = EPOCH;
 }
 
 void add_members(uint16_t total)
@@ -124,12 +126,14 @@ static struct state_chain parse(const char *text, struct ring_replica *replica)
 void set_chain(const char *text)
 {
     *chain = parse(text, state_replicas(state, 0));
+    state->changes++;
 }
 
 void add_chain(const char *text)
 {
     chain[state->places] = parse(text, state_replicas(state, state->places));
     class->partitions = ++state->places;
+    state->changes++;
 }
 
 bool chain_is(const char *text)

@@ -12,6 +12,7 @@ static void begin(void)
 {
     rig_begin();
     next = rig_ring(EPOCH + 1, "AD", NULL);
+    next->member[B].ousted_ago = 0;
 }
 
 /* Acknowledges a packet of the peer. True if that gives it a read lease. */
@@ -64,25 +65,17 @@ static void a_ring_waits_for_the_read_lease_of_a_member_that_it_takes_out(void *
     THEN(run(1), !waits());
     CASE(grants(A), !waits());
     CASE(grants(B), rig.link[B].lease.peer_epoch = EPOCH + 1, !waits());
-    CASE(grants(B), next = rig_ring(EPOCH + 1, "ABD", NULL), next->chain[B].worker = 1, waits());
-    CASE(grants(C), rig.worker->ring = rig_ring(EPOCH, "AD", "ACD"), waits());
-    CASE(grants(C), rig.worker->ring = rig_ring(EPOCH, "AD", "ABC"), !waits());
+    CASE(grants(C), next->members = C, waits());
     CASE(grants(B), worker_grants_forget_link(rig.worker, &rig.link[B]),
         rig.link[B].lease = (struct link_lease){0}, waits());
 }
 
-static void name_leaver(const char *first, const char *second)
-{
-    rig.worker->ring = rig.ring = rig_ring(EPOCH, first, second);
-    rig.ring->leaver[1] = 1 + B;
-    rig.link[B].lease.peer_epoch = EPOCH;
-}
-
-static void a_leaver_needs_only_the_ring_that_names_it(void **unused)
+static void it_waits_only_for_a_member_that_was_not_asked(void **unused)
 {
     (void)unused;
-    CASE(grants(B), name_leaver("AD", "ABD"), !waits());
-    CASE(grants(B), name_leaver("ABD", "ABD"), waits());
+    CASE(grants(B), next->member[B].ousted_ago = 1, !waits());
+    THEN(next->epoch++, waits()); /* it skips the ring that took the member out */
+    THEN(rig.link[B].lease.peer_epoch = EPOCH + 1, !waits());
 }
 
 static void another_length_waits_for_all_read_leases(void **unused)
@@ -113,7 +106,7 @@ TEST_GROUP(grants)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_promises_only_what_it_can_keep),
         cmocka_unit_test(a_ring_waits_for_the_read_lease_of_a_member_that_it_takes_out),
-        cmocka_unit_test(a_leaver_needs_only_the_ring_that_names_it),
+        cmocka_unit_test(it_waits_only_for_a_member_that_was_not_asked),
         cmocka_unit_test(another_length_waits_for_all_read_leases),
         cmocka_unit_test(it_asks_the_holder_for_its_ring_while_it_waits),
     };

@@ -17,22 +17,34 @@ static bool may_lag(uint16_t slot)
     return state_may_lag(state, 0, slot, WIRE_LAG_LINK);
 }
 
-static void a_chain_spares_a_member_only_while_nothing_else_changes(void **unused)
+static void at_level_5_a_chain_spares_a_member_only_while_nothing_else_changes(void **unused)
 {
     (void)unused;
-    CASE(may_lag(C) && !may_lag(D));
-    CASE(set_chain("ABC+D"), !may_lag(C) && !may_lag(D));
-    CASE(set_chain("ABC/D"), !may_lag(C));
-    CASE(split_chain(), !may_lag(C));
-    CASE(chain->leaver = 1 + B, may_lag(B) && !may_lag(C));
+    CASE(state->level = LEVEL_0_5, may_lag(C) && !may_lag(D));
+    THEN(chain->leaver = 1 + B, may_lag(B) && !may_lag(C));
+    THEN(set_chain("ABC+D"), !may_lag(C) && !may_lag(D));
+    THEN(set_chain("ABC/D"), !may_lag(C) && !may_lag(D));
+    THEN(set_chain("AB"), class->min_members = 1, !may_lag(B));
+    THEN(set_chain("ABC"), split_chain(), !may_lag(C));
+}
+
+static void allow_one_copy(void)
+{
+    class->min_members = 1;
+    state->policy.lag_copies = 1;
 }
 
 static void it_keeps_its_copies_and_its_racks(void **unused)
 {
     (void)unused;
-    CASE(set_chain("AB"), class->min_members = 1, !may_lag(B));
+    CASE(set_chain("AB"), class->replicas = 2, class->min_members = 1, !may_lag(B));
+    THEN(member[A].rack = 1, member[B].rack = 2, allow_one_copy(), may_lag(B));
+    THEN(set_chain("A"), !may_lag(A));
     CASE(class->min_members = 3, !may_lag(C));
+    CASE(set_chain("abc"), !may_lag(C));
     CASE(member[A].rack = member[B].rack = 1, member[C].rack = 2, may_lag(B) && !may_lag(C));
+    THEN(set_chain("AC+B"), may_lag(A) && !may_lag(C));
+    THEN(set_chain("AC"), may_lag(C)); /* it then takes no writes */
 }
 
 static void a_slow_disk_concerns_only_chains_on_disk(void **unused)
@@ -86,6 +98,69 @@ static void a_command_changes_only_what_it_has_to(void **unused)
     CASE(leave_c_behind(), lag(C, WIRE_LAG_NONE) && chain->epoch == EPOCH);
 }
 
+static bool leaves(uint16_t slot, const char *rest)
+{
+    if (!lag(slot, WIRE_LAG_LINK))
+        return false;
+    state_follow_holders(state, &result);
+    return chain_is(rest) && chain->epoch == EPOCH + 1;
+}
+
+static void a_member_is_taken_out_whatever_the_chain_is_doing(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("ABC+D"), leaves(B, "AC+B"));
+    CASE(chain->leaver = 1 + A, leaves(B, "AC+B") && chain->leaver == 0);
+    CASE(split_chain(), leaves(B, "AC"));
+    CASE(set_chain("ABCD"), leaves(B, "ACD"));
+    CASE(set_chain("ABC+D/D"), leaves(B, "AC+D/DB"));
+    CASE(class->replicas = 4, set_chain("ABCD"), leaves(D, "ABC+D") && leaves(B, "AC+D"));
+}
+
+static void below_the_floor_it_stays_a_holder(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB"), class->min_members = 1, leaves(B, "A/B"));
+    CASE(leave_c_behind(), leaves(B, "A+C/B"));
+    CASE(leave_c_behind(), !lag(B, WIRE_LAG_DISK));
+    THEN(member[C].lag = WIRE_LAG_NONE, lag(B, WIRE_LAG_DISK));
+    CASE(set_chain("AB+C"), !lag(B, WIRE_LAG_DISK));
+    CASE(set_chain("AB"), mark_lagging(B), !may_lag(B));
+    CASE(set_chain("AB"), split_chain(), !may_lag(B));
+    CASE(set_chain("AB/C"), !may_lag(B));
+    CASE(set_chain("AB"), member[B].flags = STATE_DRAINING, !may_lag(B));
+}
+
+static void a_chain_that_has_its_floor_waits_for_no_late_joiner(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB+C"), !state_lag_bars_join(state, 0, C) && leaves(C, "AB"));
+    THEN(state_lag_bars_join(state, 0, C));
+    THEN(set_chain("A"), !state_lag_bars_join(state, 0, C));
+    CASE(set_chain("A+C"), class->min_members = 1, !may_lag(C));
+    CASE(set_chain("AB+C"), class->durability = RING_DURABILITY_MEMORY, !lag(C, WIRE_LAG_DISK));
+    CASE(set_chain("AB+C/C"), leaves(C, "AB"));
+    CASE(set_chain("AB+C/CD"), mark_lagging(C), !may_lag(C));
+}
+
+static bool tuning_renews_epoch(uint8_t min_members)
+{
+    const struct command_tune tune = {
+        .head = command_head(COMMAND_TUNE, 0), .min_members = min_members};
+    state->members_max = SLOTS_MAX;
+    state_apply(state, &tune, sizeof tune, &result);
+    return chain->epoch > EPOCH;
+}
+
+static void a_chain_that_begins_to_need_read_leases_gets_a_new_epoch(void **unused)
+{
+    (void)unused;
+    CASE(set_chain("AB/C"), class->min_members = 3, tuning_renews_epoch(2));
+    CASE(set_chain("AB/C"), !tuning_renews_epoch(1));
+    CASE(class->min_members = 3, !tuning_renews_epoch(2));
+    CASE(set_chain("AB/C"), state->max_lag.base_us = 0, !tuning_renews_epoch(3));
+}
+
 static void set(uint32_t base_us, uint8_t doublings)
 {
     const struct command_max_lag command = {.max_lag = {WIRE_MAX_LAG_AUTO, base_us, doublings}};
@@ -118,12 +193,16 @@ static void from_level_6_on_an_operators_setting_is_recorded_even_if_it_is_the_s
 TEST_GROUP(lag_commands)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_chain_spares_a_member_only_while_nothing_else_changes),
+        cmocka_unit_test(at_level_5_a_chain_spares_a_member_only_while_nothing_else_changes),
         cmocka_unit_test(it_keeps_its_copies_and_its_racks),
         cmocka_unit_test(a_slow_disk_concerns_only_chains_on_disk),
         cmocka_unit_test(a_member_may_lag_again_while_it_returns),
         cmocka_unit_test(an_outdated_command_is_refused),
         cmocka_unit_test(a_command_changes_only_what_it_has_to),
+        cmocka_unit_test(a_member_is_taken_out_whatever_the_chain_is_doing),
+        cmocka_unit_test(below_the_floor_it_stays_a_holder),
+        cmocka_unit_test(a_chain_that_has_its_floor_waits_for_no_late_joiner),
+        cmocka_unit_test(a_chain_that_begins_to_need_read_leases_gets_a_new_epoch),
         cmocka_unit_test(only_another_length_of_read_leases_needs_new_chain_epochs),
         cmocka_unit_test(from_level_6_on_an_operators_setting_is_recorded_even_if_it_is_the_same),
     };

@@ -90,24 +90,47 @@ static void change_chain(const char *text)
     apply();
 }
 
-static bool must_adopt(uint16_t slot)
+static void hiccup(void)
 {
-    return row[slot].must_adopt == state->epoch;
+    mark_lagging(C);
+    apply();
+    member[C].lag = WIRE_LAG_NONE;
+    apply();
 }
 
-static void a_member_must_adopt_each_ring_that_changes_its_grantors(void **unused)
+static unsigned interruptions(void)
+{
+    return row[C].patience.interruptions;
+}
+
+static void a_member_keeps_its_longer_time_until_a_copy_ends_without_it(void **unused)
 {
     (void)unused;
-    CASE(apply(), !must_adopt(A));
-    CASE(change_chain("CAB"), !must_adopt(A));
-    CASE(change_chain("AB"), must_adopt(A) && must_adopt(B));
-    THEN(change_chain("ABC"), must_adopt(A) && !must_adopt(C));
-    CASE(member[B].incarnation++, apply(), must_adopt(B));
-    CASE(add_chain("BC"), apply(), must_adopt(A));
-    CASE(state->max_lag.base_us = 0, apply(), state->max_lag.base_us = 10000, apply(),
-        must_adopt(A));
-    CASE(set_chain("AB"), state->epoch++, lag_applied(m, true), must_adopt(A));
-    THEN(change_chain("ABC"), must_adopt(A));
+    CASE(hiccup(), interruptions() == 0);
+    CASE(change_chain("ABC+D"), hiccup(), hiccup(), interruptions() == 2);
+    THEN(change_chain("ABCD"), change_chain("ABC+D"), interruptions() == 2);
+    THEN(pass(AWAY_NS), apply(), interruptions() == 2);
+    THEN(change_chain("ABCD"), interruptions() == 0);
+    CASE(change_chain("AB+C"), mark_lagging(C), change_chain("AB"), apply(), interruptions() == 1);
+    THEN(member[C].lag = WIRE_LAG_NONE, apply(), interruptions() == 1);
+    THEN(pass(AWAY_NS), apply(), interruptions() == 0);
+}
+
+static void isolate_and_take_back(void)
+{
+    relapses_note_isolation(m, C);
+    m->isolation.record[C].returned_ns = membership_now(m);
+}
+
+static void lags_and_isolations_share_one_back_off(void **unused)
+{
+    (void)unused;
+    CASE(hiccup(), hiccup(), isolate_and_take_back(), row[C].relapses.times == 3);
+    THEN(pass(10 * AWAY_NS), hiccup(), row[C].relapses.times == 3);
+    THEN(member[C].incarnation++, apply(), isolate_and_take_back(), row[C].relapses.times == 4);
+    THEN(pass(65 * AWAY_NS), hiccup(), row[C].relapses.times == 1);
+    CASE(hiccup(), pass(AWAY_NS), isolate_and_take_back(), row[C].relapses.times == 1);
+    CASE(hiccup(), mark_lagging(C), apply(), isolate_and_take_back(), row[C].relapses.times == 2);
 }
 
 static void each_lag_counts_once_and_not_in_a_replay(void **unused)
@@ -143,7 +166,8 @@ TEST_GROUP(lag_table)
         cmocka_unit_test(a_disk_delays_chains_if_it_stays_slow_and_they_wait_for_it),
         cmocka_unit_test(a_clock_that_has_just_begun_proves_nothing),
         cmocka_unit_test(lag_is_noise_soon_after_a_false_alarm_about_another),
-        cmocka_unit_test(a_member_must_adopt_each_ring_that_changes_its_grantors),
+        cmocka_unit_test(a_member_keeps_its_longer_time_until_a_copy_ends_without_it),
+        cmocka_unit_test(lags_and_isolations_share_one_back_off),
         cmocka_unit_test(each_lag_counts_once_and_not_in_a_replay),
         cmocka_unit_test(only_a_rise_after_a_fall_is_a_relapse),
     };

@@ -4,6 +4,7 @@
 
 decision_groups = ['accusations', 'backlogs', 'commit', 'continuation', 'former_members', 'grants', 'lag_commands',
   'lag_election', 'lag_reports', 'lag_table', 'lag_verdicts', 'max_lag', 'reads', 'rejoins']
+decision_groups += ['lag_fence']
 decision_sources = files('case.c', 'control.c', 'worker.c')
 foreach name : decision_groups
   decision_sources += files(name + '_test.c')
@@ -14,7 +15,7 @@ foreach name : ['consensus_event', 'consensus_leader_id', 'consensus_propose', '
     'raft_member_count', 'raft_member_role', 'raft_term', 'isolated_bars_join', 'stale_survey_follow',
     'machine_read', 'machine_read_at_once', 'machine_read_belongs', 'machine_read_is_dirty', 'machine_read_snapshot',
     'session_count', 'vnode_datagram_start',
-    'vnode_probe', 'vnode_refuse_frame', 'vnode_reply', 'worker_path_probe', 'worker_report_round_trip', 'worker_self']
+    'vnode_probe', 'vnode_refuse_frame', 'vnode_reply', 'worker_path_probe', 'worker_report_round_trip']
   decision_link_args += '-Wl,--wrap=' + name
 endforeach
 test_decisions = executable('test-decisions', decision_sources, link_args: decision_link_args,

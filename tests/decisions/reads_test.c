@@ -75,10 +75,18 @@ static void it_counts_from_the_packet_that_was_acknowledged(void **unused)
     THEN(acknowledge(A, EPOCH, WIRE_ACK_GRANTS), !reads()); /* a duplicate */
 }
 
+static void need_read_leases(void)
+{
+    rig.ring->leased_pairs = 1;
+    read_lease_follow_chain(rig.set, 0);
+}
+
 static void only_a_member_that_may_be_left_out_needs_one(void **unused)
 {
     (void)unused;
     CASE(rig_chain("AD"), reads() && read_lease_suffices(rig.set, 0));
+    THEN(need_read_leases(), !reads());
+    CASE(rig_chain("D"), need_read_leases(), reads());
     CASE(rig.ring->read_lease_ns = 0, read_lease_follow_chain(rig.set, 0), reads());
     CASE(rig_chain("ABC+D"), rig.vnode->reads_need == VNODE_NEEDS_LEASE);
     CASE(rig.set->ring = NULL, read_lease_follow_chain(rig.set, 0),

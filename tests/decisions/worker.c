@@ -35,7 +35,7 @@ struct ring *rig_ring(uint64_t epoch, const char *first, const char *second)
     MAKE(ring->quota, PLACES);
     MAKE(ring->member, MEMBERS);
     for (unsigned i = 0; i < MEMBERS; i++)
-        ring->member[i].workers = 1;
+        ring->member[i] = (struct ring_member){.workers = 1, .ousted_ago = (uint32_t)epoch};
     const char *text[PLACES] = {first, second};
     for (size_t p = 0; p < PLACES && text[p] != NULL; p++) {
         ring->class[0].partitions = ++ring->partitions;
@@ -230,12 +230,6 @@ PLAYED(uint32_t, session_count, const struct session_table *table, uint32_t vnod
 {
     (void)table, (void)vnode;
     return 1;
-}
-
-PLAYED(uint16_t, worker_self, const struct worker *worker, const struct ring *ring)
-{
-    (void)worker, (void)ring;
-    return D;
 }
 
 PLAYED(void, worker_report_round_trip, struct worker *worker)

@@ -21,7 +21,7 @@ static bool count_copies(struct world *world, void *context)
     sick->is_short = false;
     for (uint32_t p = 0; p < state->places; p++) {
         sick->is_short |= state->chain[p].length < state->class[0].replicas;
-        if (state->chain[p].length < sick->fewest)
+        if (state->chain[p].length < sick->fewest && !state_is_read_only(state, p))
             sick->fewest = state->chain[p].length;
     }
     return false;
@@ -30,6 +30,12 @@ static bool count_copies(struct world *world, void *context)
 void sick_run(struct sick *sick, uint64_t ns)
 {
     (void)world_run_until(sick->world, count_copies, sick, ns);
+}
+
+static bool members_serve(struct world *world, void *unused)
+{
+    (void)unused;
+    return world_whole(world) && world_has_quotas(world);
 }
 
 struct sick sick_begin(struct world_config config, unsigned rate)
@@ -47,7 +53,8 @@ struct sick sick_begin(struct world_config config, unsigned rate)
     config.class.session_window = 64;
     config.class.kv_blocks = 1024;
     struct sick sick = {.world = world_create(&config), .fewest = TORC_REPLICAS_MAX};
-    if (!world_serving(sick.world, DEADLINE_NS))
+    if (config.members != 0 ? !world_run_until(sick.world, members_serve, NULL, DEADLINE_NS)
+                            : !world_serving(sick.world, DEADLINE_NS))
         errx(1, "the cluster does not start");
     for (unsigned id = 1; id <= config.nodes; id++)
         disk_sim_faults(world_disk(sick.world, id),

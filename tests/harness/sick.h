@@ -27,7 +27,7 @@ struct sick {
     struct world *world;
     struct load *load;
     /* Since sick_begin: */
-    unsigned fewest;   /* full members of the shortest chain */
+    unsigned fewest;   /* full members of the shortest chain that took writes */
     uint64_t short_ns; /* time in which a chain lacked a replica */
 
     uint64_t seen_ns, seen_epoch;

@@ -81,7 +81,8 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
         const bool is_wanted =
             state_is_halving(state, place) ? !state_is_isolated(member) : is_awaited && !is_overdue;
         if (!is_wanted || !report.is_known || state_is_former(state, place, joiner) ||
-            leave_is_noted(m, slot) || isolated_bars_join(m, place, slot) || digests_hold(m, place))
+            lagging_yields_to_joiner(m, place, slot) || leave_is_noted(m, slot) ||
+            isolated_bars_join(m, place, slot) || digests_hold(m, place))
             continue;
         return joiner != STATE_NO_SLOT ? step_for(COMMAND_DROP, joiner, 0)
                                        : step_for(COMMAND_JOIN, slot, report.log.worker);

@@ -10,29 +10,27 @@
 
 #include "engine/control/leader/leader.h"
 
-#define CHOSEN_LOOKS     (ISOLATION_LOOKS / 2) /* the detectors have waited for the other half */
-#define WIDESPREAD_LOOKS (10 * ISOLATION_LOOKS)
-#define BACK_OFF_DOUBLES 5u
-#define BACK_OFF_FORGETS 64u /* times data_away without a relapse */
+#define CHOSEN_LOOKS       (ISOLATION_LOOKS / 2) /* the detectors have waited for the other half */
+#define WIDESPREAD_LOOKS   (10 * ISOLATION_LOOKS)
+#define BACK_OFF_DOUBLES   5u
+#define BACK_OFF_FORGETS   64u /* times data_away without a relapse */
+#define RELAPSE_PROBATIONS 4u  /* a member that serves for so many after a lag has recovered */
 
 /* ---- backing off ---- */
 
-static unsigned recent_relapses(const struct membership *m, const struct back_off *back_off)
+static bool is_forgotten(const struct membership *m, uint64_t ended_ns)
 {
-    const uint64_t well_ns = membership_now(m) - back_off->ended_ns;
-    return well_ns > BACK_OFF_FORGETS * m->config.data_away_ns ? 0 : back_off->times;
+    return membership_now(m) - ended_ns > BACK_OFF_FORGETS * m->config.data_away_ns;
 }
 
-void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns)
+static unsigned one_more(unsigned times)
 {
-    if (membership_now(m) - back_off->ended_ns > forget_ns)
-        back_off->times = 0;
-    back_off->times += back_off->times <= BACK_OFF_DOUBLES;
+    return times + (times <= BACK_OFF_DOUBLES);
 }
 
 void back_off_relapse(const struct membership *m, struct back_off *back_off)
 {
-    back_off_count(m, back_off, BACK_OFF_FORGETS * m->config.data_away_ns);
+    back_off->times = one_more(is_forgotten(m, back_off->ended_ns) ? 0 : back_off->times);
 }
 
 unsigned back_off_factor(const struct back_off *back_off)
@@ -41,18 +39,49 @@ unsigned back_off_factor(const struct back_off *back_off)
     return back_off->times > 1 ? 1u << (back_off->times - 1) : 1;
 }
 
+static bool has_just_returned(const struct membership *m, uint16_t slot)
+{
+    const struct back_off *relapses = &m->lag.row[slot].relapses;
+    return membership_now(m) - relapses->ended_ns <=
+           RELAPSE_PROBATIONS * lag_probation_ns(m) * back_off_factor(relapses);
+}
+
+/* A member has one count for all its faults. After a mere lag it is forgotten within seconds, and
+ * after an isolation within minutes. */
+static unsigned recent_relapses(const struct membership *m, uint16_t slot)
+{
+    const uint64_t returned_ns = m->isolation.record[slot].returned_ns;
+    const bool was_isolated = returned_ns != 0 && !is_forgotten(m, returned_ns);
+    return was_isolated || has_just_returned(m, slot) ? m->lag.row[slot].relapses.times : 0;
+}
+
+/* Occasional hiccups in the minutes after an isolation do not add up. */
+void relapses_note_lag(struct membership *m, uint16_t slot)
+{
+    struct lag_row *row = &m->lag.row[slot];
+    const unsigned times = recent_relapses(m, slot);
+    row->is_counted = times == 0 || has_just_returned(m, slot);
+    row->relapses.times = row->is_counted ? one_more(times) : times;
+}
+
+void relapses_note_isolation(struct membership *m, uint16_t slot)
+{
+    struct lag_row *row = &m->lag.row[slot];
+    if (!row->is_counted)
+        row->relapses.times = one_more(recent_relapses(m, slot));
+    row->is_counted = false;
+}
+
 /* A single silent link does not show which end is at fault, so the ends of one that flaps may be
  * isolated in turn. The member therefore goes on from the other end's count, if that is higher. */
 static void count_relapse(struct membership *m, uint16_t slot)
 {
     const struct view_member *seen = &m->isolation.view.member[slot];
-    struct back_off *own = &m->isolation.record[slot].back_off;
-    for (uint16_t i = 0; seen->links == 1 && i < m->state.slots; i++) {
-        const struct back_off *other = &m->isolation.record[i].back_off;
-        if (slot_set_has(&seen->silent, i) && recent_relapses(m, other) > recent_relapses(m, own))
-            *own = *other;
-    }
-    back_off_relapse(m, own);
+    struct back_off *own = &m->lag.row[slot].relapses;
+    relapses_note_isolation(m, slot);
+    for (uint16_t i = 0; seen->links == 1 && i < m->state.slots; i++)
+        if (slot_set_has(&seen->silent, i))
+            own->times = (uint32_t)later_of(own->times, one_more(recent_relapses(m, i)));
 }
 
 /* How long the member has to stay healthy before it is taken back. */
@@ -60,7 +89,7 @@ static uint64_t well_for_ns(const struct membership *m, uint16_t slot)
 {
     const bool restarts = m->state.member[slot].why == COMMAND_WHY_RESTARTS;
     return (restarts ? m->config.restart_wait_ns : m->config.data_away_ns) *
-           back_off_factor(&m->isolation.record[slot].back_off);
+           back_off_factor(&m->lag.row[slot].relapses);
 }
 
 /* ---- how long choices have lasted ---- */
@@ -145,7 +174,9 @@ void isolated_note_choice(struct membership *m, bool is_look)
 
 bool isolated_is_due(const struct membership *m, uint16_t slot)
 {
-    return m->isolation.record[slot].chosen_looks > CHOSEN_LOOKS && !awaits_network(m);
+    const bool is_stuck = slot_set_has(&m->isolation.stuck, slot) && has_to_go(m, slot); /* F13 */
+    return (is_stuck || m->isolation.record[slot].chosen_looks > CHOSEN_LOOKS) &&
+           !awaits_network(m);
 }
 
 bool isolated_is_under_way(const struct membership *m)
@@ -193,14 +224,14 @@ static bool propose_isolate(struct membership *m, uint16_t slot, enum command_is
     return consensus_propose(m, &command);
 }
 
-static enum command_why reason_for(const struct membership *m, uint16_t slot)
+static enum command_why reason_for(struct membership *m, uint16_t slot)
 {
     if (m->isolation.choice.member[slot].role != CHOICE_UNFIT)
         return COMMAND_WHY_DATA;
     if (restarts_must_wait(m, slot))
         return COMMAND_WHY_RESTARTS;
     const bool awaits_disk = lag_disk_stays_slow(m, slot) || m->lag.row[slot].lasting.unlocked ||
-                             m->state.member[slot].lag >= WIRE_LAG_DISK;
+                             m->state.member[slot].lag >= WIRE_LAG_DISK || stuck_disk(m, slot);
     return awaits_disk ? COMMAND_WHY_DISK : COMMAND_WHY_DATA;
 }
 
@@ -266,7 +297,7 @@ bool isolated_propose(struct membership *m)
     for (uint16_t i = 0; i < m->state.slots; i++) {
         if (!may_return(m, i) || !propose_isolate(m, i, COMMAND_ISOLATE_OFF))
             continue;
-        m->isolation.record[i].back_off.ended_ns = membership_now(m);
+        m->isolation.record[i].returned_ns = membership_now(m);
         restarts_note_return(m, i);
         m->counters.members_rejoined++;
         return true;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The leader decides which member lags, and when it returns (rules F4, F6 and F8).
+ * The leader decides which member lags, and when it returns (rules F6, F8, F11 and F12).
  *
  * It waits for no lease. A member needs a read lease from another member of the chain, and that one
  * keeps its word before it adopts the new ring. So a wrong decision here costs the third copy for a
@@ -8,10 +8,7 @@
  */
 #include "engine/control/leader/leader.h"
 
-#define COPYING_LAGS                                                                               \
-    4u                    /* times max_lag, for which a member that copies replicas may be accused \
-                           */
-#define ANSWER_LAGS    3u /* likewise, between two prompt answers: a question may be lost */
+#define ANSWER_LAGS    3u /* times max_lag between two prompt answers: a question may be lost */
 /* Workers measure a disk again from this time on, even if nothing is written (JOURNAL_SLOW_NS). */
 #define PROBED_DISK_MS 50u
 
@@ -31,16 +28,54 @@ static bool another_is_stopping(const struct membership *m, uint16_t slot)
     return false;
 }
 
+/* ---- a member's chains ---- */
+
+/* For F13: notes whom a chain waits for, if it could take writes once this member is isolated. */
+static void note_blocked(
+    const struct state *state, uint32_t place, uint16_t slot, struct lag_standing *standing)
+{
+    const struct ring_class *class = state_class_of(state, place);
+    const bool is_full = state_position(state, place, slot) >= 0;
+    if (state_full_up(state, place) < (unsigned)class->min_members + is_full)
+        return;
+    standing->blocks_disk_chain |= ring_class_writes_logs(class);
+    for (unsigned i = 0; i < state->chain[place].length; i++)
+        slot_set_add(&standing->blocks, state_replicas(state, place)[i].member);
+}
+
+const struct lag_standing *lagging_standing(struct membership *m, uint16_t slot)
+{
+    const struct state *state = &m->state;
+    struct lag_standing *standing = &m->lag.row[slot].standing;
+    if (standing->changes == state->changes + 1)
+        return standing;
+    *standing = (struct lag_standing){.changes = state->changes + 1};
+    for (uint32_t p = 0; p < state->places; p++) {
+        const bool joins = state_is_joiner(state, p, slot);
+        if (!joins && !state_is_holder(state, p, slot))
+            continue;
+        standing->may_lag_by_link |= state_may_lag(state, p, slot, WIRE_LAG_LINK);
+        standing->may_lag_by_disk |= state_may_lag(state, p, slot, WIRE_LAG_DISK);
+        standing->is_awaited |= state_is_read_only(state, p) && state_position(state, p, slot) < 0;
+        if (!joins || state_is_copying(state, p))
+            note_blocked(state, p, slot, standing);
+        if (!joins)
+            continue;
+        standing->follows = true;
+        standing->is_second_copy |= state->chain[p].length == 1;
+        for (unsigned i = 0; i < state->chain[p].length; i++)
+            slot_set_add(&standing->predecessors, state_replicas(state, p)[i].member);
+    }
+    return standing;
+}
+
 bool lagging_leave_behind(struct membership *m, uint16_t slot, enum wire_lag_why why)
 {
-    /* F4. On an older ring the member might need no read lease, or get one from a member that has
-     * left since, and that nobody waits for. */
-    if (state_max_lag_ns(&m->state) == 0 || m->lag.row[slot].adopted < m->lag.row[slot].must_adopt)
+    if (state_max_lag_ns(&m->state) == 0 || !lag_can_fence(m, slot))
         return false;
-    for (uint32_t p = 0; p < m->state.places; p++)
-        if (state_may_lag(&m->state, p, slot, why))
-            return propose(m, slot, why);
-    return false;
+    const struct lag_standing *standing = lagging_standing(m, slot);
+    const bool helps = why == WIRE_LAG_LINK ? standing->may_lag_by_link : standing->may_lag_by_disk;
+    return helps && propose(m, slot, why);
 }
 
 /* ---- accusations ---- */
@@ -62,7 +97,7 @@ static bool is_credible(const struct membership *m, uint16_t slot, uint16_t accu
         return lag_is_prompt(m, slot);
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (i != accused && lag_is_prompt(m, i))
-            return true;
+            return !lag_gives_way(m);
     return false;
 }
 
@@ -105,20 +140,18 @@ static bool collect_charges(const struct membership *m, struct charge *charge)
     return has_accuser && !has_credible;
 }
 
-/* A transfer keeps its target's disk and link busy. If that made the member lag each time, it would
- * never get all its replicas. So it has more time, and twice as much after each relapse. */
-static bool is_excused(const struct membership *m, uint16_t slot, enum wire_lag_why why)
+/* F11. A copy begins again whenever its chain changes, and it keeps disks and links busy. So that
+ * it ends all the same, a member gets twice as long after each copy that its lag has interrupted.
+ */
+static bool excuse(struct membership *m, uint16_t slot, enum wire_lag_why why)
 {
-    const struct lag_row *row = &m->lag.row[slot];
-    const uint64_t grace_ns =
-        COPYING_LAGS * state_max_lag_ns(&m->state) * back_off_factor(&row->relapses);
-    if (why == WIRE_LAG_FULL ||
-        (why == WIRE_LAG_LINK && membership_now(m) - row->accused_ns >= grace_ns))
+    struct lag_row *row = &m->lag.row[slot];
+    const uint64_t lags = (membership_now(m) - row->accused_ns) / state_max_lag_ns(&m->state) + 1;
+    if (why == WIRE_LAG_FULL || row->patience.copy == LAG_COPY_NONE ||
+        lags >> row->patience.interruptions != 0)
         return false;
-    for (uint32_t p = 0; p < m->state.places; p++)
-        if (state_is_joiner(&m->state, p, slot) && state_chain_lag(&m->state, p) != RING_LAG_BEHIND)
-            return true;
-    return false;
+    row->patience.tried_ns = membership_now(m);
+    return true;
 }
 
 /* Both ends of a broken link accuse each other, and either may go. But a member stays if it accuses
@@ -159,15 +192,24 @@ static bool keeps_up(const struct membership *m, const struct charge *charge, ui
 }
 
 /* True if a chain that has left the member behind now waits for a second one. */
-static bool second_member_lags(
-    const struct membership *m, const struct charge *charge, uint16_t slot)
+static bool second_member_lags(struct membership *m, const struct charge *charge, uint16_t slot)
 {
-    const struct state *state = &m->state;
-    for (uint32_t p = 0; p < state->places; p++)
-        for (int i = 0; state_is_joiner(state, p, slot) && i < state->chain[p].length; i++)
-            if (charge[state_replicas(state, p)[i].member].credible != 0)
-                return true;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (charge[i].credible != 0 && slot_set_has(&lagging_standing(m, slot)->predecessors, i))
+            return true;
     return false;
+}
+
+/* F12. A probation is for a member that follows chains which can do without it. */
+static bool is_missed(struct membership *m, uint16_t slot)
+{
+    const struct lag_row *row = &m->lag.row[slot];
+    const struct lag_standing *standing = lagging_standing(m, slot);
+    if (state_is_isolated(&m->state.member[slot]))
+        return false;
+    return standing->is_awaited || !standing->follows ||
+           row->patience.interrupted == LAG_COPY_TRANSFER ||
+           (standing->is_second_copy && back_off_factor(&row->relapses) == 1);
 }
 
 static bool propose_return(struct membership *m, const struct charge *charge, uint16_t slot)
@@ -180,7 +222,7 @@ static bool propose_return(struct membership *m, const struct charge *charge, ui
     const uint64_t probation_ns = lag_probation_ns(m) * back_off_factor(&row->relapses);
     if (is_noise)
         m->lag.noise.seen_ns = membership_now(m);
-    const bool is_needed = is_noise || another_is_stopping(m, slot);
+    const bool is_needed = is_noise || another_is_stopping(m, slot) || is_missed(m, slot);
     return (is_needed || membership_now(m) - row->well_ns >= probation_ns) &&
            propose(m, slot, WIRE_LAG_NONE);
 }
@@ -199,17 +241,19 @@ bool lagging_propose(struct membership *m)
         noise->seen_ns = membership_now(m);
         noise->unheard_ns = 0;
     }
-    for (uint16_t i = 0; i < m->state.slots; i++) {
+    for (uint16_t i = 0; i < m->state.slots; i++)
         note_since(m, &m->lag.row[i].accused_ns, charge[i].accusers != 0);
-        /* If only one member accuses several, the fault is probably in one of its own workers. */
-        const bool is_accused = charge[i].is_singled_out || charge[i].credible > 1;
-        if (is_accused && !blames_another(m, charge, i) && !is_excused(m, i, charge[i].why) &&
-            lagging_leave_behind(m, i, charge[i].why))
-            return true;
-    }
+    /* Returns go first, since a member that returns can take the place of one that is accused. */
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (state_is_lagging(&m->state.member[i]) && propose_return(m, charge, i))
             return true;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        /* If only one member accuses several, the fault is probably in one of its own workers. */
+        const bool is_accused = charge[i].is_singled_out || charge[i].credible > 1;
+        if (is_accused && !blames_another(m, charge, i) && !excuse(m, i, charge[i].why) &&
+            lagging_leave_behind(m, i, charge[i].why))
+            return true;
+    }
     return false;
 }
 
@@ -217,6 +261,14 @@ bool lagging_holds_chain(const struct membership *m, uint32_t place)
 {
     return state_chain_lag(&m->state, place) == RING_LAG_BEHIND &&
            member_is_usable(m, m->state.member, state_joiner(&m->state, place));
+}
+
+bool lagging_yields_to_joiner(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct state *state = &m->state;
+    return state_is_lagging(&state->member[slot]) &&
+           state_chain_lag(state, place) != RING_LAG_NONE &&
+           !state_is_lagging(&state->member[state_joiner(state, place)]);
 }
 
 bool lagging_is_replaced(const struct membership *m, uint16_t slot)

@@ -498,8 +498,21 @@ bool lagging_propose(struct membership *m);
 bool lagging_leave_behind(struct membership *m, uint16_t slot, enum wire_lag_why why);
 /* True if the chain keeps its lagging member, which the plan then counts as a full one. */
 bool lagging_holds_chain(const struct membership *m, uint32_t place);
+/* True if a former member lags, and so must not displace a joiner that keeps up again. */
+bool lagging_yields_to_joiner(const struct membership *m, uint32_t place, uint16_t slot);
+/* Visits all chains if the state has changed since the last call for this member. */
+const struct lag_standing *lagging_standing(struct membership *m, uint16_t slot);
 /* True if the member has lagged for so long that others should get its replicas, and they can. */
 bool lagging_is_replaced(const struct membership *m, uint16_t slot);
+
+/* ---- stuck.c ---- */
+
+/* True if the member's disk hangs, and stops a chain that could go on without it. */
+bool stuck_disk(struct membership *m, uint16_t slot);
+/* Likewise for a silence that the member reports. Returns the other end, or STATE_NO_SLOT. */
+uint16_t stuck_link(struct membership *m, uint16_t slot, const struct wire_silent *silent);
+/* Updates m->isolation.stuck. True if the view has to be made again. */
+bool stuck_update(struct membership *m);
 
 /* ---- max_lag.c ---- */
 
@@ -538,10 +551,11 @@ void handover_step(struct membership *m);
 
 /* ---- isolated.c ---- */
 
-/* Counts that it has happened again. The count begins anew if the last time ended more than
- * forget_ns ago. */
-void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns);
-/* The same for what is forgotten after some minutes. */
+/* Each counts a relapse in the member's back-off: it has begun to lag; it is isolated, or has
+ * crashed early. */
+void relapses_note_lag(struct membership *m, uint16_t slot);
+void relapses_note_isolation(struct membership *m, uint16_t slot);
+/* Counts that something else has happened again. That is forgotten after some minutes. */
 void back_off_relapse(const struct membership *m, struct back_off *back_off);
 /* By how much the next wait is longer than the first: 1 to 32. */
 unsigned back_off_factor(const struct back_off *back_off);

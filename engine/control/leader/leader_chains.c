@@ -279,6 +279,8 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         return; /* leave.c decides which chains it leaves */
     if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
         return;
+    if (step->action == PLAN_JOIN && state_lag_bars_join(&m->state, place, step->member))
+        return;
     if (step->action == PLAN_JOIN)
         joiners_add(steps, place, step->member);
     else if (state_position(&m->state, place, step->member) >= 0 && chain->leaver == 0)
@@ -295,6 +297,11 @@ struct planned_class {
 static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
 {
     const struct planned_class *of = context;
+    const uint32_t place = of->class->first + partition;
+    /* A move waits for a member that lags, but a repair takes a stand-in. */
+    if (of->m->state.chain[place].length < of->class->replicas &&
+        state_lag_bars_join(&of->m->state, place, slot))
+        return true;
     return recovered_is_ahead(of->m, of->class->first + partition, slot) ||
            isolated_bars_join(of->m, of->class->first + partition, slot);
 }

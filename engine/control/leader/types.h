@@ -238,7 +238,7 @@ struct isolation_record {
     uint64_t adopted;      /* epoch of its ring in the last view */
     uint64_t ring_round;   /* round of reach.c in which that was the newest, or changed */
     uint32_t chosen_looks; /* in a row, at which it was chosen to leave its chains */
-    struct back_off back_off;
+    uint64_t returned_ns;  /* when its last isolation ended; 0: it had none */
 };
 
 /* Whether a member has to stay up for a while before it gets chains. */
@@ -271,6 +271,8 @@ struct isolation {
     uint64_t look_ns; /* the next look */
     uint64_t bars;    /* a hash of what bars joins, so that the plan follows it; 0: nothing does */
     uint32_t going;   /* members that are chosen to leave their chains */
+    struct slot_set stuck; /* members with a hung disk or a dead link that stops a chain (F13) */
+    uint32_t stuck_faults; /* such disks, and reports of such links */
     uint32_t widespread_looks; /* in a row, at which choice.is_widespread held */
 };
 

@@ -10,7 +10,8 @@
  *   reach.c     the voters' rows        /                       \ handover.c  Raft's transfer
  *
  * A silent link or a slow disk enters the view after half of data_away. The choice then has to last
- * for the other half, in which the remaining reports of the same fault arrive.
+ * for the other half, in which the remaining reports of the same fault arrive. With max_lag, a
+ * fault that stops a chain does not have to wait for that (stuck.c).
  */
 #include <string.h>
 
@@ -67,8 +68,7 @@ static bool disk_blocks_a_join(const struct membership *m, uint16_t slot)
         m->lag.row[slot].disk_ms < m->config.data_away_ns / 1000000)
         return false;
     for (uint32_t p = 0; p < state->places; p++)
-        if (state->chain[p].joined != 0 && state_chain_lag(state, p) != RING_LAG_BEHIND &&
-            state_position(state, p, slot) >= 0)
+        if (state_is_copying(state, p) && state_position(state, p, slot) >= 0)
             return true;
     return false;
 }
@@ -82,7 +82,7 @@ static void look_at_member(struct membership *m, uint16_t slot)
             .is_stopping = member->id == own_id(m) ? leave_is_wanted(m) : leave_is_noted(m, slot)};
     const bool lags = look_at_ring(m, slot);
     seen->is_unfit = lags || lag_disk_delays_chains(m, slot) || restarts_must_wait(m, slot) ||
-                     lagging_is_replaced(m, slot);
+                     lagging_is_replaced(m, slot) || stuck_disk(m, slot);
     seen->is_stuck = disk_blocks_a_join(m, slot);
 }
 
@@ -93,7 +93,8 @@ static void add_reported_links(struct membership *m, uint16_t slot)
     if (!view->member[slot].is_reached || report->incarnation != m->state.member[slot].incarnation)
         return;
     for (unsigned i = 0; i < report->count; i++) {
-        if (report->silent[i].for_ms < m->config.data_away_ns / 2 / 1000000)
+        if (report->silent[i].for_ms < m->config.data_away_ns / 2 / 1000000 &&
+            stuck_link(m, slot, &report->silent[i]) == STATE_NO_SLOT)
             continue;
         const uint16_t other = state_slot(&m->state, report->silent[i].id);
         if (other == STATE_NO_SLOT || other == slot)
@@ -160,7 +161,7 @@ void view_update(struct membership *m)
     struct isolation *isolation = &m->isolation;
     const bool is_look = membership_now(m) >= isolation->look_ns;
     const bool has_changed = isolation->changes != m->state.changes;
-    if (!is_look && !has_changed && !handover_is_ordered(m))
+    if (!stuck_update(m) && !is_look && !has_changed && !handover_is_ordered(m))
         return;
     isolation->view.state = &m->state;
     isolation->view.leader = own_slot(m);

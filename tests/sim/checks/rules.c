@@ -299,7 +299,8 @@ static bool is_entitled_to_read(const struct vnode_set *set, uint32_t i)
     const struct chain *chain = &set->chains.chain[i];
     if (set->distrusts_clock)
         return false;
-    if (chain->length < 3 || set->ring->read_lease_ns == 0)
+    const bool has_spare_replica = (set->ring->leased_pairs >> chain->class & 1) != 0;
+    if (chain->length < (has_spare_replica ? 2 : 3) || set->ring->read_lease_ns == 0)
         return true;
     return has_grant(set, chain, set->vnode[i].tail_link) ||
            (chain->position > 0 && has_grant(set, chain, chain->link[CHAIN_UP])) ||
