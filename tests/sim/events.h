@@ -29,6 +29,7 @@
     X(other_file, "leaders whose file differed from the others")                                   \
     X(one_copy, "long times with one copy")                                                        \
     X(cut, "cuts of the network")                                                                  \
+    X(accusation_in_change, "accusations during a join, a leave, a new order or a split")          \
     X(accusation, "healthy members that the leader took for lagging")                              \
     X(unaware_member, "steps of a member that had a lease, but was left behind")                   \
     X(lasting_cut, "runs with cuts that lasted")                                                   \

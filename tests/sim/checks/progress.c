@@ -160,7 +160,7 @@ static uint64_t bound_ns(const struct progress_check *check, const struct probe 
     const struct plan *plan = &check->run->plan;
     const bool awaits_isolation = check->fault.kind != FAULT_OF_NODE &&
                                   probe->asked_ns < check->faults_ns &&
-                                  !plan_shows(plan, KNOWN_slow_isolation);
+                                  state_max_lag_ns(fate_state(check->run->fate)) == 0;
     return BOUND_LEASES * plan_lease_ns(plan) + BACK_OFFS_NS +
            (awaits_isolation ? ISOLATION_AWAYS * plan_data_away_ns(plan) : 0);
 }

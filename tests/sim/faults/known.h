@@ -13,8 +13,7 @@
     X(uneven_power, "two of three nodes serve nothing if one of them lost power first")            \
     X(blocked_reads, "on the last copy, a transaction in doubt blocks reads of other keys")        \
     X(forgotten_majority, "after a hiccup, a damaged replica is not repaired by itself")           \
-    X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")                     \
-    X(slow_isolation, "despite max_lag, a bad link or disk can stop writes for data_away")
+    X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")
 
 #define KNOWN_FAULT_NUMBER(name, text) KNOWN_##name,
 enum known_fault { KNOWN_NONE, KNOWN_FAULT_LIST(KNOWN_FAULT_NUMBER) KNOWN_FAULTS };

@@ -465,6 +465,16 @@ static void draw_lag(struct plan *plan, const struct plan_options *options)
         plan->accuse_every_ns = draw(&prng, 5, 100) * plan_beat_ns(plan);
 }
 
+/* Half of the worlds that may write with one copy do so after max_lag. */
+static void draw_lag_copies(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0xc091e5ull};
+    struct world_config *world = &plan->world;
+    if (world->max_lag_ns != 0 && world->class.min_members <= 1 && !plan->settings &&
+        world->class.on_loss != RING_ON_LOSS_EMPTY && prng_below(&prng, 2) == 0)
+        world->lag_copies = 1;
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -502,6 +512,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     lasting_draw(&plan, options->cuts);
     draw_protection(&plan, options);
     draw_lag(&plan, options);
+    draw_lag_copies(&plan);
     scenes_draw(&plan);
     weather_draw_storms(&plan);
     if (is_varied && plan.world.restart_wait_ns == 0) /* the seed has drawn no wait */
@@ -577,8 +588,9 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->nat != 0 ? ", NAT" : "", w->moves != 0 ? ", new addresses" : "", w->ipv6 ? ", IPv6" : "",
         w->racks != 0 ? ", racks" : "");
     used = strlen(text);
-    snprintf(text + used, bytes - used, "%s%s%s%s",
+    snprintf(text + used, bytes - used, "%s%s%s%s%s",
         plan->kind != PLAN_VARIED ? ", the shipped settings" : "",
-        w->max_lag_ns != 0 ? ", max_lag" : "", plan->accuse_every_ns != 0 ? ", accusations" : "",
+        w->max_lag_ns != 0 ? ", max_lag" : "", w->lag_copies == 1 ? ", lag_copies 1" : "",
+        plan->accuse_every_ns != 0 ? ", accusations" : "",
         w->distrusts_clock != 0 ? ", reads without clocks" : "");
 }

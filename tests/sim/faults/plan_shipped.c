@@ -91,7 +91,7 @@ void plan_draw_shipped(struct plan *plan, const struct plan_options *options)
     plan->calls_per_s = 5 + plan->calls_per_s / plan_leisure(plan);
     plan->hiccup_every_ns = 500 * MS << prng_below(&prng, 4);
     plan->backups = prng_below(&prng, 4) == 0;
-    if (plan_shows(plan, KNOWN_slow_isolation)) { /* few disks hang for so long otherwise */
+    if (prng_below(&prng, 4) == 0) { /* few disks hang for so long otherwise */
         plan->hang_every_ns = S;
         plan->hang_for_ns = 5 * S;
     }

@@ -73,6 +73,7 @@ struct weather {
     uint64_t change_ns; /* when the storm or the gap ends */
     uint64_t rushed_ns; /* the time of the last fault for which the clients have rushed */
     uint64_t held_ns;   /* nothing changes before, since a probe waits */
+    uint64_t lurks_ns;  /* until then, the next accusation waits for a chain that changes */
     uint64_t quiet_ns;  /* cuts and pauses are over then, and a while ago */
 };
 
@@ -459,19 +460,37 @@ static void weather_loop(struct weather *weather)
     weather_sick_loop(&weather->sick, weather->run, &weather->prng);
 }
 
+static bool a_chain_changes(const struct state *state)
+{
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_is_copying(state, p) || state->chain[p].leaver != 0 || state_is_paused(state, p))
+            return true;
+    return state_dividing(state) != RING_NO_PLACE;
+}
+
 /* The leader leaves a member behind for no reason. Mostly the member learns of that late, while its
  * workers go on answering clients under their lease. */
 static void weather_accuse(struct weather *weather)
 {
+    const uint64_t now_ns = world_now_ns(weather->world), beat_ns = plan_beat_ns(weather->plan);
+    const bool is_changing = a_chain_changes(fate_state(weather->run->fate));
+    if (!is_changing && now_ns < weather->lurks_ns) {
+        weather->at_ns[WEATHER_ACCUSE] = now_ns + beat_ns / 8;
+        return;
+    }
     const unsigned id = draw_node(weather);
     const uint64_t ns = draw_length_ns(weather, plan_lease_ns(weather->plan) / 4);
     const bool stalls = prng_below(&weather->prng, 4) != 0 && id != world_leader(weather->world);
     if (!world_control_runs(weather->world, id) || !world_accuse(weather->world, id)) {
         /* The first moment at which the rules allow it is the most dangerous one. */
-        weather->at_ns[WEATHER_ACCUSE] =
-            world_now_ns(weather->world) + draw_length_ns(weather, plan_beat_ns(weather->plan));
+        weather->at_ns[WEATHER_ACCUSE] = now_ns + draw_length_ns(weather, beat_ns);
         return;
     }
+    if (prng_below(&weather->prng, 2) == 0) {
+        weather->at_ns[WEATHER_ACCUSE] = now_ns + draw_length_ns(weather, beat_ns);
+        weather->lurks_ns = now_ns + weather->plan->accuse_every_ns;
+    }
+    HAPPENED(accusation_in_change, is_changing);
     (void)weather_admit(weather, (struct fault){FAULT_UNLISTED, id, .for_ns = ns});
     run_tell(weather->run, "node %u is accused, and its control stalls for %llu us", id,
         stalls ? (unsigned long long)ns / 1000 : 0);
