@@ -87,7 +87,7 @@ struct host_port_watch {
 struct host_leave {
     enum { HOST_HANDS_OVER, HOST_LINGERS, HOST_DRAINS } phase;
     uint64_t phase_end_ns, end_ns;
-    bool takes_last_replica; /* of some partition, although the cluster has other data nodes */
+    bool lacks_handover; /* of some partition, although the cluster has other data nodes */
 };
 
 struct torc_node {
@@ -172,7 +172,7 @@ uint64_t host_random(void);
 /* True from the end of torc_node_start until torc_node_stop begins. Any thread. */
 bool host_is_running(const struct torc_node *node);
 
-/* stop.c: as torc_node_leave, but returns 0 also if the node takes a last replica with it. */
+/* stop.c: as torc_node_leave, but returns 0 also without a complete handover. */
 int host_leave_step(struct torc_node *node, uint32_t drain_ms);
 
 /* watch_port.c: a watcher reads the port's state, and control gives the last one to the engine. */

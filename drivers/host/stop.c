@@ -69,8 +69,11 @@ int host_leave_step(struct torc_node *node, uint32_t drain_ms)
         if (now_ns < leave->phase_end_ns)
             return -TORC_EAGAIN;
         leave->phase = HOST_DRAINS;
-        leave->takes_last_replica = node_has_last_replica(node->engine);
-        if (leave->takes_last_replica)
+        /* The cluster state lists a crashed member for a lease, and longer after an election. So
+         * only a handover, which the other members confirm, shows that they have the data. */
+        const bool is_last = node_has_last_replica(node->engine);
+        leave->lacks_handover = is_last || node_owes_handover(node->engine);
+        if (is_last)
             host_trace(&node->trace, "stopping: this node has the last replica of some partitions; "
                                      "what is only in its memory will be lost");
         node_drain(node->engine);
@@ -83,7 +86,7 @@ int host_leave_step(struct torc_node *node, uint32_t drain_ms)
 int torc_node_leave(struct torc_node *node, uint32_t drain_ms)
 {
     const int result = host_leave_step(node, drain_ms);
-    return result == 0 && node->leave.takes_last_replica ? -TORC_ETIMEDOUT : result;
+    return result == 0 && node->leave.lacks_handover ? -TORC_ETIMEDOUT : result;
 }
 
 int torc_node_try_leave(struct torc_node *node, uint32_t drain_ms, char *error)

@@ -160,6 +160,7 @@ struct control {
     uint64_t unready[CONTROL_TROUBLE_BYTES / 8]; /* likewise: why the node is not ready, or "" */
     uint64_t stop_attempt; /* shared with the thread that stops the node (leader/try_leave.c) */
     bool has_last_replica; /* see node_has_last_replica */
+    bool owes_handover;    /* see node_owes_handover */
 };
 
 /* Cut from the arena; NULL when it only counts. */

@@ -339,6 +339,12 @@ int node_try_leave(struct node *node, const char **why)
     return control_try_leave(node->control, why);
 }
 
+bool node_owes_handover(const struct node *node)
+{
+    return node_left(node) != SHARED_LEFT &&
+           __atomic_load_n(&node->control->owes_handover, __ATOMIC_RELAXED);
+}
+
 bool node_has_last_replica(const struct node *node)
 {
     return __atomic_load_n(&node->control->has_last_replica, __ATOMIC_RELAXED);

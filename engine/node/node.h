@@ -295,6 +295,8 @@ int node_try_leave(struct node *node, const char **why);
 /* Any thread. True if it has the last replica of a partition, in a cluster with other data nodes.
  */
 bool node_has_last_replica(const struct node *node);
+/* Likewise, true if it is a full member of a chain that a complete handover would leave. */
+bool node_owes_handover(const struct node *node);
 /* Call it after the last step of all threads. Fills in the stop mark, which the host gives to the
  * disk. False: the old mark has to stay. */
 bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop);

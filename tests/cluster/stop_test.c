@@ -239,6 +239,28 @@ static void a_replica_of_a_member_that_stops_does_not_count(void **unused)
     world_destroy(world);
 }
 
+/* For a lease after the election, the cluster state still counts the crashed leader's replicas. */
+static void a_crashed_partner_takes_nothing_over(void **unused)
+{
+    (void)unused;
+    for (unsigned crashes = 0; crashes <= 1; crashes++) {
+        struct world_config config = world_shipped_pair();
+        config.partitions = 4;
+        struct world *world = world_create(&config);
+        assert_true(world_run_until(world, whole, NULL, 5000 * MS));
+        world_run(world, 500 * MS);
+        const unsigned partner = world_leader(world) == 1 ? 1 : 2;
+        struct node *node = world_node(world, 3 - partner);
+        if (crashes)
+            world_kill(world, partner);
+        node_leave(node);
+        world_run(world, config.lease_ns / 2);
+        assert_false(node_has_last_replica(node));
+        assert_int_equal(node_owes_handover(node), crashes);
+        world_destroy(world);
+    }
+}
+
 TEST_GROUP(stop)
 {
     const struct CMUnitTest tests[] = {
@@ -246,6 +268,7 @@ TEST_GROUP(stop)
         cmocka_unit_test(a_rolling_restart_shows_no_gap),
         cmocka_unit_test(a_stop_counts_only_for_the_incarnation_that_asks),
         cmocka_unit_test(all_may_stop_at_once),
+        cmocka_unit_test(a_crashed_partner_takes_nothing_over),
         cmocka_unit_test(without_a_leader_it_ends_soon_and_says_so),
         cmocka_unit_test(a_member_that_has_stopped_is_not_shown_as_up),
         cmocka_unit_test(a_replica_of_a_member_that_stops_does_not_count),

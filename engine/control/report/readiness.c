@@ -13,10 +13,11 @@
 
 /* This node's part in the chains. */
 struct own_chains {
-    uint32_t to_copy;  /* chains that lack a replica, and that only others serve */
-    uint32_t unserved; /* chains that nobody serves */
-    uint32_t given_up; /* chains that this node is leaving before it has a successor */
-    uint32_t last;     /* chains of which it has the last replica */
+    uint32_t to_copy;   /* chains that lack a replica, and that only others serve */
+    uint32_t unserved;  /* chains that nobody serves */
+    uint32_t given_up;  /* chains that this node is leaving before it has a successor */
+    uint32_t last;      /* chains of which it has the last replica */
+    bool owes_handover; /* it is a full member of one that is not expendable (H2) */
 };
 
 struct readiness {
@@ -39,6 +40,8 @@ static struct own_chains count_chains(const struct state *state, uint16_t slot)
         const unsigned copies = state_full_up(state, p);
         const unsigned wanted = state_class_of(state, p)->replicas;
         const int position = state_position(state, p, slot);
+        if (position >= 0 && !chains.owes_handover)
+            chains.owes_handover = !state_class_is_expendable(state, state_class_of(state, p));
         if (copies == 0)
             chains.unserved += !state_is_retired(state, p);
         else if (position < 0)
@@ -81,6 +84,8 @@ static void recount(struct membership *m)
     readiness->is_counted = true;
     __atomic_store_n(&m->control->has_last_replica,
         readiness->chains.last > 0 && state_data_members(&m->state) > 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->control->owes_handover,
+        readiness->chains.owes_handover && state_data_members(&m->state) > 1, __ATOMIC_RELAXED);
     if (readiness->chains.given_up > 0)
         fall_behind(readiness);
 }
