@@ -19,6 +19,12 @@
 #define HELD_STEP_NS  500000u /* by which the pause grows with each HELD, */
 #define HELD_STEPS    64u     /* so many times */
 
+#define OUTAGE_RETRIES  16u    /* of a read, after which its pauses grow, */
+#define OUTAGE_STEP_US  250u   /* by this much each time, */
+#define OUTAGE_DELAY_US 20000u /* up to the pause of a refused write */
+#define LEADERLESS_DELAY_US                                                                        \
+    5000u /* of a read that has found no lease in all the tries that are counted */
+
 enum client_advice client_advice_on(uint16_t status)
 {
     switch (status) {
@@ -59,6 +65,21 @@ static void note_busy_write(struct client_session *session, const struct client_
     session->turn = session->lowest;
 }
 
+/* A chain may lack members or a lease for milliseconds or for hours. So a read is repeated quickly
+ * at first, and then ever more slowly. */
+static uint32_t pause_us(const struct client_request *request, const struct wire_reply *reply)
+{
+    if (reply->status == TORC_STATUS_NO_LEASE && client_is_read(request) &&
+        request->retries == UINT8_MAX)
+        return LEADERLESS_DELAY_US;
+    const bool lacks_members =
+        reply->status == TORC_STATUS_TOO_FEW || reply->status == TORC_STATUS_WAITING;
+    if (!lacks_members || !client_is_read(request) || request->retries <= OUTAGE_RETRIES)
+        return reply->delay_us;
+    const uint32_t grown_us = (request->retries - OUTAGE_RETRIES) * OUTAGE_STEP_US;
+    return reply->delay_us + (grown_us < OUTAGE_DELAY_US ? grown_us : OUTAGE_DELAY_US);
+}
+
 static void later(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -82,7 +103,7 @@ static void later(
     const bool is_kept = reply->status == TORC_STATUS_BUSY && client_may_be_kept(request) &&
                          reply->version == WIRE_LOOKUP_IS_KEPT;
     const uint32_t delay_us =
-        is_kept ? client_kept_pause_us(request, reply->delay_us) : reply->delay_us;
+        is_kept ? client_kept_pause_us(request, reply->delay_us) : pause_us(request, reply);
     client_delay(core, request, (uint64_t)delay_us * 1000);
 }
 
