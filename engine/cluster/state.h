@@ -101,6 +101,7 @@ static inline bool state_overlaps(
 #define STATE_CHAIN_PAUSED    8u   /* for a change of its order, until its next epoch */
 #define STATE_CHAIN_SEEKS     16u  /* its loss is accepted: the leader seeks a stale copy (B4) */
 #define STATE_CHAIN_READ_ONLY 32u  /* it commits nothing (N1); only from level 5 on */
+#define STATE_CHAIN_FORCED    64u  /* it has lacked members since a forced recovery (R10) */
 #define STATE_CHAIN_LAGGING   128u /* its joiner was a full member until it lagged */
 
 /* The members that have left a read-only chain, and still have every committed write (N2). */

@@ -404,7 +404,7 @@ static void chain_continue_with(struct state *state, uint32_t place, struct ring
     state_former_forget(state, place, replica.member);
     state_replicas(state, place)[0] = replica;
     chain->length = 1;
-    chain->flags &= STATE_CHAIN_READ_ONLY;
+    chain->flags &= STATE_CHAIN_READ_ONLY | STATE_CHAIN_FORCED;
 }
 
 /* The steps of a chain that nobody serves, which continuation.c chooses. Returns as step_apply. */

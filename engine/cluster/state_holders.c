@@ -153,11 +153,41 @@ bool state_awaits_former(const struct state *state, uint16_t slot)
     return state_is_usable(&state->member[slot]) && !state_transfers_paused(state);
 }
 
+/* Counts the first `holders` of the chain that no forced recovery has given up. */
+static unsigned survivors_among(const struct state *state, uint32_t place, unsigned holders)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < holders; i++)
+        count += !state_was_lost(&state->member[state_holder(state, place, i).slot]);
+    return count;
+}
+
+/* R10: entries are in doubt only while the chain may resume from another holder. If a forced
+ * recovery has left none, the chain commits its log, and only its head refuses new writes. */
+static bool has_sole_survivor(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    return (chain->flags & (STATE_CHAIN_FORCED | STATE_CHAIN_LAGGING)) == STATE_CHAIN_FORCED &&
+           survivors_among(state, place, chain->length) == 1 &&
+           survivors_among(state, place, state_holders_of(state, place)) == 1;
+}
+
+static void follow_recovery(struct state *state, uint32_t place)
+{
+    struct state_chain *chain = &state->chain[place];
+    if ((chain->flags & STATE_CHAIN_FORCED) == 0)
+        return;
+    if (survivors_among(state, place, chain->length) >= state_class_of(state, place)->min_members)
+        chain->flags &= (uint8_t)~STATE_CHAIN_FORCED;
+}
+
 /* N1 */
 static bool must_be_read_only(const struct state *state, uint32_t place)
 {
     const struct state_former *former = &state->chain[place].former;
-    if (!state_has_enough_members(state, place) || state_halted(state, place))
+    const bool may_commit =
+        state_has_enough_members(state, place) || has_sole_survivor(state, place);
+    if (!may_commit || state_halted(state, place))
         return true;
     if (!state_is_read_only(state, place))
         return false;
@@ -202,6 +232,7 @@ void state_follow_holders(struct state *state, struct state_result *result)
             state_holder_strike(state, p, chain->former.slot[0]);
             state_touch(state, p, result);
         }
+        follow_recovery(state, p);
         if (must_be_read_only(state, p) != state_is_read_only(state, p)) {
             chain->flags ^= STATE_CHAIN_READ_ONLY;
             state_touch(state, p, result);

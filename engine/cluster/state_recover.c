@@ -31,8 +31,11 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
     state->changes++;
     for (uint32_t p = 0; p < state->places; p++) {
         state->chain[p].epoch = state->epoch;
-        if (!state_is_retired(state, p))
-            state_count_loss(state, p, STATE_LOSS_FORCED);
+        if (state_is_retired(state, p))
+            continue;
+        state_count_loss(state, p, STATE_LOSS_FORCED);
+        if (state->level >= LEVEL_0_6)
+            state->chain[p].flags |= STATE_CHAIN_FORCED;
     }
     if (state->division.phase == RING_DIVISION_PREPARES) /* as with any new chain epoch */
         state->division.phase = RING_DIVISION_NONE;

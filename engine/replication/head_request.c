@@ -18,6 +18,7 @@
 #include "engine/base/assert.h"
 #include "engine/replication/head.h"
 #include "engine/replication/machine.h"
+#include "engine/wire/level.h"
 #include "engine/wire/operations.h"
 
 bool vnode_has_bucket_any(
@@ -132,7 +133,10 @@ bool vnode_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ign
 
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 {
-    return vnode_takes_writes(set, vnode, 0) && vnode_may_append(set, vnode);
+    /* R10: a sole survivor refuses its clients, but still ends their transactions. */
+    const uint8_t ignored =
+        set->ring != NULL && set->ring->level >= LEVEL_0_6 ? CHAIN_REFUSES_TOO_FEW : 0;
+    return vnode_takes_writes(set, vnode, ignored) && vnode_may_append(set, vnode);
 }
 
 bool vnode_log_has(const struct vnode_set *set, uint32_t vnode, uint8_t operation)

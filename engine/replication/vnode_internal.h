@@ -395,7 +395,7 @@ static inline uint64_t vnode_stamp(
 bool vnode_may_append(struct vnode_set *set, uint32_t vnode);
 /* False while the chain takes no writes, for another reason than the bits of `ignored`. */
 bool vnode_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored);
-/* vnode_may_append, and the chain takes writes now. */
+/* vnode_may_append, and nothing but min_members keeps the chain from taking writes. */
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode);
 /* True if an entry with that operation is in the log, and is not applied yet. */
 bool vnode_log_has(const struct vnode_set *set, uint32_t vnode, uint8_t operation);

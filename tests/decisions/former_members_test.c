@@ -111,6 +111,32 @@ static void a_reset_ends_if_the_accepted_holder_fails(void **unused)
     THEN(mark_down(B), follow("AB", STATE_CHAIN_RESET), has(STATE_CHAIN_RESET));
 }
 
+static void lose(uint16_t slot)
+{
+    mark_down(slot);
+    state->member[slot].disk = 0;
+}
+
+static bool recovers_as(const char *before, const char *after)
+{
+    follow(before, STATE_CHAIN_FORCED);
+    return chain_is(after);
+}
+
+/* R10 */
+static void only_the_sole_survivor_of_a_forced_recovery_commits_alone(void **unused)
+{
+    (void)unused;
+    CASE(lose(B), recovers_as("A/B", "A") && has(STATE_CHAIN_FORCED));
+    CASE(lose(B), becomes("A/B", "A/B"));
+    CASE(lose(B), mark_down(C), recovers_as("A/BC", "A/BC"));
+    CASE(state->member[A].disk = 0, mark_down(B), recovers_as("A/B", "A/B"));
+    CASE(follow("A+B", STATE_CHAIN_FORCED | STATE_CHAIN_LAGGING), has(STATE_CHAIN_READ_ONLY));
+    CASE(recovers_as("a/", "a/"));
+    CASE(recovers_as("AB", "AB") && !has(STATE_CHAIN_FORCED));
+    CASE(lose(B), recovers_as("AB", "AB") && has(STATE_CHAIN_FORCED));
+}
+
 TEST_GROUP(former_members)
 {
     const struct CMUnitTest tests[] = {
@@ -122,6 +148,7 @@ TEST_GROUP(former_members)
         cmocka_unit_test(it_waits_only_for_former_members_that_can_join),
         cmocka_unit_test(a_chain_that_nobody_serves_keeps_its_copies_as_they_are),
         cmocka_unit_test(a_reset_ends_if_the_accepted_holder_fails),
+        cmocka_unit_test(only_the_sole_survivor_of_a_forced_recovery_commits_alone),
     };
     return GROUP_RUN(tests);
 }

@@ -38,6 +38,8 @@ struct partition {
     uint64_t lost_epoch;    /* entries of earlier chain epochs have been given up */
     uint32_t destroyed;     /* nodes that lost their copy, and have not been full members since */
 
+    uint64_t forced_epoch; /* of a forced recovery, until the chain has had enough members again */
+
     /* As of the last command after which a member served the chain. */
     uint32_t members;
     uint64_t begun, reported_losses;
@@ -238,6 +240,12 @@ void promise_note_commit(struct promise *promise, unsigned id, const struct vnod
     look_at(promise, id, set, vnode);
     partition->newest = (struct copy_end){.epoch = entry->epoch, .number = entry->sequence};
     partition->promised = copies_promised(promise->plan, class);
+    /* R10: a sole survivor commits what it had, and its own entries, but no new call. */
+    const bool is_old = entry->epoch < partition->forced_epoch;
+    if (!is_old && chain->length >= partition->promised)
+        partition->forced_epoch = 0;
+    if (partition->forced_epoch != 0 && chain->length == 1 && (is_old || entry->client_port == 0))
+        partition->promised = 1;
     const unsigned copies = count_of(nodes_reached(partition, is_on_disk(promise, class)));
     if (copies < partition->promised)
         broken(promise, name_of(chain), "commits on node %u with %u of %u copies (N1)", id, copies,
@@ -267,7 +275,8 @@ void promise_note_recovery(struct promise *promise)
     for (unsigned i = 0; i < RING_CLASSES_MAX; i++)
         for (uint32_t p = 0; p < promise->places; p++) {
             free(promise->partition[i][p].reach);
-            promise->partition[i][p] = (struct partition){.lost_epoch = promise->state->epoch};
+            promise->partition[i][p] = (struct partition){
+                .lost_epoch = promise->state->epoch, .forced_epoch = promise->state->epoch};
         }
 }
 

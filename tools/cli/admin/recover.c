@@ -348,19 +348,22 @@ static void print_outcome(const struct cli *cli, const struct asked *asked)
     const long long remain =
         status_number(report, "partitions.served") + status_number(report, "partitions.on_disk");
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
-    long long served = 0;
+    long long served = 0, too_few = 0;
     while (served < remain && cli_now_ns() < until_ns) {
         struct status status = {.leads = true};
         int code;
         cli_sleep_ns(PAUSE_NS);
         status.json = status_ask_node(
             asked->client, (uint32_t)status_number(report, "node"), cli->timeout_ns / 5, &code);
-        if (status.json != NULL && has_settled(&status, lost))
+        if (status.json != NULL && has_settled(&status, lost)) {
             served = status_number(status.json, "chains.full") +
                      status_number(status.json, "chains.short");
+            too_few = status_number(status.json, "chains.too_few");
+        }
         status_free(&status);
     }
     json_object_set_new(asked->report, "served", json_integer(served));
+    json_object_set_new(asked->report, "too_few", json_integer(too_few));
     if (cli->json)
         return;
     printf("\nrecovered: node %lld leads; ", status_number(report, "node"));
@@ -368,6 +371,11 @@ static void print_outcome(const struct cli *cli, const struct asked *asked)
         puts("torc status shows which partitions still wait");
     else
         printf("partitions that are served: %lld\n", served);
+    if (too_few > 0)
+        printf(
+            "partitions that refuse writes, with fewer replicas than min_members: %lld. To write "
+            "again, add a node, or accept a single copy with:\n  torc cluster min-members 1\n",
+            too_few);
     if (json_array_size(lost) > 0)
         puts("a lost node may return with an empty data_dir; torc member remove removes it");
 }
