@@ -105,6 +105,7 @@ foreach name, row : {
   'scenes': ['--shipped --seed 6607', 2, 'other_file,one_copy', 'slow'],
   'uneven-power': ['--shipped --seed 6611', 1, 'uneven_power', 'slow'],
   'pair': ['--pair --seed 6808', 2, 'one_copy,timed_failover', 'slow'],
+  'in-doubt': ['--shipped --nodes 3 --transactions --scans --seed 2', 1, 'one_copy,read_in_doubt', 'slow'],
 }
   # Each test has seeds of its own. It begins after one of the slow worlds, which cost the most.
   sim_first_seed = get_variable('sim_first_seed', 2) + 200

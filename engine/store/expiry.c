@@ -45,7 +45,8 @@ static uint64_t due_with_log(const struct vnode_set *set, uint32_t vnode)
 
 /* ---- the head ---- */
 
-/* Below level 5, a chain that is too short for writes is not read-only, so its keys expire. */
+/* A chain that is too short for writes is not read-only below level 5, or after a forced recovery
+ * (R10). Its keys expire then. */
 static bool may_move_time(struct vnode_set *set, uint32_t vnode)
 {
     const uint8_t ignored = CHAIN_REFUSES_TOO_FEW;
@@ -212,7 +213,21 @@ bool expiry_matters(const struct vnode_set *set, uint32_t vnode, const struct wi
 {
     const struct log_stream *log = set->chains.log;
     const uint64_t then_ms = wire_entry_time(log_entry(log, vnode, log_last(log, vnode)));
+    return expiry_changes_read(set, vnode, request, then_ms);
+}
+
+bool expiry_changes_read(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint64_t then_ms)
+{
     return due_of(set, vnode) <= then_ms && changes_by(set, vnode, request, then_ms);
+}
+
+bool expiry_changes_scan(const struct vnode_set *set, uint32_t vnode, uint64_t then_ms)
+{
+    /* Once that time is certainly over, expiry_late_read_time makes a scan leave those keys out. */
+    const bool is_over =
+        set->clock.is_sure && then_ms <= set->time_ms && then_ms <= expiry_overdue_ms(set);
+    return due_of(set, vnode) <= then_ms && !is_over;
 }
 
 bool expiry_late_read_time(const struct vnode_set *set, uint32_t vnode,

@@ -66,6 +66,10 @@ uint16_t expiry_refusal(
 /* True if the key of a read expires by the time of the last entry that is not applied yet. */
 bool expiry_matters(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
+/* The same by any cluster time; and whether a scan would still show a key that expires by then. */
+bool expiry_changes_read(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint64_t then_ms);
+bool expiry_changes_scan(const struct vnode_set *set, uint32_t vnode, uint64_t then_ms);
 /* For a read while a key of the worker is overdue. *time_ms is the time as of which it would be
  * answered, and may be raised. False: the read must wait. `level` is that of its frame. */
 bool expiry_late_read_time(const struct vnode_set *set, uint32_t vnode,

@@ -26,6 +26,7 @@
 #include "engine/replication/send/piece.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_scan_changes.h"
+#include "engine/store/replica_scan.h"
 #include "engine/wire/fragments.h"
 #include "engine/wire/level.h"
 
@@ -48,6 +49,8 @@ struct frozen_scan {
     uint16_t account;
     struct torc_cursor from; /* of the last piece that was answered */
     struct long_piece piece;
+    bool is_of_replica;
+    struct replica_scan replica;
 };
 
 struct frozen_scan *frozen_scan_create(struct arena *arena)
@@ -97,6 +100,9 @@ static struct vnode_frozen *scan_begin(
     frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_SCAN);
     if (frozen == NULL)
         return NULL;
+    scan->is_of_replica = replica_scan_is_asked(request);
+    if (scan->is_of_replica)
+        scan->replica = replica_scan_begin(set, frozen);
     frozen->time_ms = time_ms;
     /* An epoch has one tail, so no other member ever uses this id. */
     frozen->id = set->chains.chain[vnode].epoch << WIRE_SCAN_ID_BITS |
@@ -128,6 +134,11 @@ static struct torc_answer scan_read(const struct vnode_set *set, const struct vn
     const struct torc_command *command, uint8_t *out, uint32_t capacity)
 {
     const struct frozen_scan *scan = set->machine->scan;
+    if (scan->is_of_replica && command->key[0] == WIRE_SCAN_REPLICA) {
+        struct torc_scan_frozen question;
+        memcpy(&question, command->key, sizeof question);
+        return replica_scan_read(set, &scan->replica, frozen->vnode, question.from, out, capacity);
+    }
     struct torc_answer answer = {0};
     const struct account *account = account_find(&set->ring->accounts, scan->account);
     if (scan->account == 0 || !kv_scan_is_of_items(command->key[0])) {
@@ -310,7 +321,8 @@ static void scan_serve(struct vnode_set *set, uint32_t vnode, const struct wire_
     const bool moves_on = memcmp(&asked.from, &scan->from, sizeof asked.from) != 0;
     if (scan->account == 0)
         frozen->touched_ns = set->chains.now_ns;
-    (void)set->service->ops->frozen_done(set->service, vnode, &asked.from);
+    if (!scan->is_of_replica || replica_scan_is_in_store(&asked.from))
+        (void)set->service->ops->frozen_done(set->service, vnode, &asked.from);
     /* Requests for long pieces that nobody fetches count as calls, and so slow themselves down.
      * Otherwise a few small packets could keep an idle worker busy. */
     const bool wants_trains = request->key_bytes == sizeof(struct wire_scan_ask);

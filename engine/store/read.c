@@ -7,9 +7,11 @@
  */
 #include <string.h>
 
+#include "engine/store/doubt.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_lookup.h"
 #include "engine/store/kv/tx/kv_actions.h"
+#include "engine/store/replica_scan.h"
 #include "engine/store/tx/lists.h"
 #include "engine/store/watch/watches.h"
 #include "engine/wire/operations.h"
@@ -22,7 +24,8 @@ uint16_t machine_check_read(
         return lists_admit_read(set, vnode, request, client);
     if (frozen_scan_is_asked(request) && frame->flags != WIRE_READ_TAIL)
         return TORC_STATUS_INVALID;
-    return TORC_STATUS_OK;
+    return replica_scan_is_asked(request) ? replica_scan_refusal(set, vnode, request)
+                                          : TORC_STATUS_OK;
 }
 
 bool machine_read_belongs(
@@ -136,9 +139,11 @@ __attribute__((noinline)) bool machine_read_is_dirty(
     const struct log_stream *log = set->chains.log;
     uint64_t last = log_last(log, vnode);
     uint64_t applied = set->chains.chain[vnode].applied;
+    if (TORC_UNLIKELY(store_is_read_only(set, vnode)))
+        return doubt_changes_read(set, vnode, request);
     if (TORC_UNLIKELY(request->operation >= WIRE_OP_SCAN))
         return last > applied && lists_read_is_dirty(set, vnode, request);
-    if (last - applied > VNODE_READ_SUFFIX && !set->chains.cold[vnode].read_only)
+    if (last - applied > VNODE_READ_SUFFIX)
         return true;
     for (uint64_t i = applied + 1; i <= last; i++) {
         const struct wire_request *other = &log_entry(log, vnode, i)->request;

@@ -8,6 +8,7 @@
 
 #include "engine/replication/operations/divide.h"
 #include "engine/shared/shared.h"
+#include "engine/store/doubt.h"
 #include "engine/store/expiry.h"
 #include "engine/store/tx/lists.h"
 #include "engine/store/watch/kept_reads.h"
@@ -53,6 +54,7 @@ struct store_sizes store_create(
     const size_t rest_at = arena->used;
     made.watches = watches_create(arena, config->vnodes, config->blocks * KV_BLOCK_BYTES);
     made.kept_reads = kept_reads_create(arena, config->blocks * KV_BLOCK_BYTES);
+    made.doubts = doubts_create(arena, config->vnodes);
     made.scan = frozen_scan_create(arena);
     made.trains = frozen_trains_create(arena, config->secret);
     made.removal = ARENA_ARRAY(arena, struct bucket_removal, config->vnodes);
@@ -83,6 +85,7 @@ void store_follow_ring(struct vnode_set *set)
         set->served_by[i] = services_number(&set->machine->services, set->ring->class[i].service);
     watches_follow_ring(set);
     kept_reads_follow_ring(set);
+    doubts_forget_all(set->machine->doubts);
 }
 
 void store_run_timers(struct vnode_set *set, uint64_t *wake_ns)
@@ -153,6 +156,7 @@ void machine_notify(struct vnode_set *set, uint32_t vnode, enum machine_event ev
     case MACHINE_NEW_EPOCH:
         expiry_note(set, 0); /* as the head, it has to append the TIME entries */
         watches_chain_changed(set, vnode);
+        doubts_forget(set->machine->doubts, vnode);
         break;
     case MACHINE_LEAVES:
         watches_leave(set, vnode);

@@ -8,6 +8,7 @@
  *   memory.c                   quotas, and the memory of snapshots
  *   kv/                        keys, values and collections; it knows nothing of replication
  *   tx/, watch/                batches and transactions; watches and waiting reads
+ *   doubt.c, replica_scan.c    reads and backups of a read-only chain
  *   expiry.c, frozen_scan.c, removed_buckets.c
  *   service_table.c, records.c users' services
  *
@@ -54,6 +55,7 @@ struct machine {
     bool accepted[UINT8_MAX + 1];   /* by operation: class 0 takes any with argument 0 */
     /* For each entry of vnode_set.burst, where its value should be; NULL: not known. */
     struct kv_item *item[VNODE_BURST_ENTRIES];
+    struct doubts *doubts; /* doubt.c */
 };
 
 /* Returns the service that executes the vnode's writes and reads. */

@@ -304,13 +304,29 @@ struct WIRE_PACKED wire_verdict_ask {
 };
 #define WIRE_PAUSE_MS_MAX 1000u
 
+/* From level 6 on, as the argument of either call: a read-only chain answers from its applied
+ * state, whatever is in doubt (rule N20). A read has its argument in the upper half of the
+ * request's. */
+#define WIRE_AS_APPLIED 1u
+static inline bool wire_asks_as_applied(const struct wire_request *request)
+{
+    return request->argument >> 32 == WIRE_AS_APPLIED;
+}
+
+/* What such an answer leaves out. */
+struct WIRE_PACKED wire_in_doubt {
+    uint8_t is_read_only;
+    uint8_t changes_keys; /* an entry in doubt may do so */
+    uint16_t decisions;   /* entries in doubt that may make a record committed */
+};
+
 struct WIRE_PACKED wire_verdict {
     uint64_t voids;     /* the void count */
     uint64_t decided;   /* T18: records that ever became committed */
     uint32_t committed; /* records that exist now */
     uint32_t prepared;
     uint32_t holds;
-    uint32_t reserved;
+    struct wire_in_doubt in_doubt; /* all 0 without WIRE_AS_APPLIED */
 };
 static_assert(sizeof(struct wire_verdict) == 32, "verdict");
 

@@ -23,6 +23,7 @@
 #include "lib/backup/backup_spool.h"
 #include "lib/backup/home_list.h"
 #include "lib/backup/parents.h"
+#include "lib/backup/read_only.h"
 #include "lib/client/client_host.h"
 
 #define FREE_ROUNDS     3u  /* of changes before a pause, at most */
@@ -30,7 +31,8 @@
 #define PAUSED_ROUNDS   3u  /* in one pause */
 #define PAUSES_MAX      4u
 #define REWINDS_MAX     3u
-#define SHORT_BYTES     (UINT64_C(1) << 20) /* of a round, after which the pause begins */
+#define SHORT_BYTES     (UINT64_C(1) << 20)   /* of a round, after which the pause begins */
+#define REPLAYED_BYTES  (UINT64_C(256) << 20) /* of a round, beyond which no pause repeats it */
 #define RENEW_NS        (WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 3)
 #define QUIET_NS        UINT64_C(1000000000) /* in a pause, for the next END */
 #define QUIET_LOOK_NS   UINT64_C(5000000)
@@ -65,6 +67,7 @@ struct cluster {
     struct backup_spool *spool; /* NULL: records go to the file at once */
     uint64_t spooled_keys;
     struct backup_counts before, after;
+    struct read_only_round read_only;
     bool is_repeated;  /* the round is not the first */
     bool has_unread;   /* in this round */
     bool was_queued;   /* in this round, behind another backup */
@@ -413,7 +416,7 @@ static bool read_group(struct cluster *cluster)
         !backup_members_note(&cluster->members, client_ring_table(group->client), class))
         return BACKUP_NO_MEMORY(cluster->job);
     cluster->scan = &scan;
-    const bool fine = frozen_run(&scan) == 0;
+    const bool fine = read_only_scan(&cluster->read_only, &scan);
     cluster->scan = NULL;
     cluster->was_queued |= scan.was_queued;
     if (!fine || cluster->is_repeated)
@@ -449,6 +452,13 @@ static bool each_group(struct cluster *cluster, bool (*visit)(struct cluster *))
 
 /* ---- whole transactions ---- */
 
+/* True if the nodes give this client whole replicas, with their entries in doubt. */
+static bool may_replay(const struct cluster *cluster)
+{
+    return is_admin(cluster) && cluster->account.buckets == 0 && cluster->account.prefixes == 0 &&
+           client_ring_table(cluster->group.client)->level >= LEVEL_0_6;
+}
+
 static bool read_counts(struct cluster *cluster, struct backup_counts *counts)
 {
     const uint64_t timeout_ns = cluster->options->timeout_ns, wait_ns = cluster->options->wait_ns;
@@ -460,6 +470,7 @@ static bool read_counts(struct cluster *cluster, struct backup_counts *counts)
         backup_renew_ring(cluster->group.client, timeout_ns);
     if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
         return true;
+    counts->as_applied = may_replay(cluster);
     if (backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
         return true;
     return BACKUP_NO_MEMORY(cluster->job);
@@ -485,7 +496,14 @@ static bool read_round(struct cluster *cluster, uint64_t *bytes)
 {
     const uint64_t read_before = cluster->read_bytes;
     cluster->has_unread = cluster->was_queued = false;
-    bool fine = each_group(cluster, read_group);
+    const struct frozen_scan like = {.job = cluster->job,
+        .client = cluster->group.client,
+        .beside = cluster->group.writer->path,
+        .bandwidth = cluster->renew_ns == 0 ? cluster->options->bandwidth : 0,
+        .patience_ns = cluster->renew_ns == 0 ? cluster->options->wait_ns : 0};
+    bool fine = read_only_begin(&cluster->read_only, &cluster->before, &like) &&
+                each_group(cluster, read_group);
+    cluster->before.are_ended = cluster->read_only.ends_all;
     const bool is_kept = !cluster->is_repeated || !cluster->has_unread;
     *bytes = cluster->read_bytes - read_before;
     end_round(cluster, is_kept);
@@ -496,14 +514,21 @@ static bool read_round(struct cluster *cluster, uint64_t *bytes)
     return fine;
 }
 
+/* True if a round in a pause should wait until the committed transactions have ended. Beside a
+ * read-only chain they may never do so, and the round ends them by itself. */
+static bool awaits_ends(const struct cluster *cluster)
+{
+    return cluster->renew_ns != 0 && cluster->before.committed != 0 &&
+           cluster->before.read_only == 0;
+}
+
 static bool repeat_round(struct cluster *cluster, uint64_t *bytes)
 {
     uint64_t until_ns = 0, fewest_holds = UINT64_MAX;
     if (!backup_progress(cluster->job, 1, 1, cluster->spooled_keys))
         return false;
     bool fine;
-    while ((fine = read_counts(cluster, &cluster->before)) && cluster->before.committed != 0 &&
-           cluster->renew_ns != 0) {
+    while ((fine = read_counts(cluster, &cluster->before)) && awaits_ends(cluster)) {
         if (cluster->before.holds < fewest_holds) { /* the ENDs of a large transaction advance */
             fewest_holds = cluster->before.holds;
             until_ns = client_now_ns() + QUIET_NS;
@@ -512,7 +537,7 @@ static bool repeat_round(struct cluster *cluster, uint64_t *bytes)
             break;
         client_pause(cluster->group.client, QUIET_LOOK_NS, UINT64_MAX);
     }
-    if (cluster->renew_ns != 0 && cluster->before.committed != 0) {
+    if (awaits_ends(cluster)) {
         backup_end_committed(&cluster->before, cluster->options->timeout_ns);
         return fine;
     }
@@ -558,6 +583,13 @@ static bool catch_up(struct cluster *cluster)
         if (may_pause ? is_short || i == FREE_ROUNDS : !is_short && i >= FREE_ROUNDS)
             break;
         fine = repeat_round(cluster, &bytes);
+        /* Each round reads its replayed partitions in full, so no later one would be shorter. */
+        if (fine && !cluster->is_whole && cluster->before.read_only != 0 &&
+            bytes > REPLAYED_BYTES) {
+            BACKUP_WARN(cluster->job, "transactions are not paused, since that would take long "
+                                      "while partitions are read-only");
+            return true;
+        }
     }
     for (uint32_t i = 0; may_pause && i < PAUSES_MAX && fine && !cluster->is_whole; i++) {
         if (i != 0)
@@ -614,7 +646,8 @@ static bool begin(struct cluster *cluster)
         !write_buckets(cluster) || !write_accounts(cluster))
         return false;
     if (!cluster->options->no_pause &&
-        (counts->decided != 0 || counts->holds != 0 || counts->silent != 0) &&
+        (counts->decided != 0 || counts->decisions_in_doubt != 0 || counts->holds != 0 ||
+            counts->silent != 0) &&
         (cluster->spool = backup_spool_create(cluster->group.writer)) == NULL)
         return false;
     cluster->is_repeated = false;
@@ -623,7 +656,7 @@ static bool begin(struct cluster *cluster)
 }
 
 /* Reads all rounds. Begins again, if the file allows it, after a new bucket or the cluster's first
- * transaction. */
+ * transaction, or if partitions could not be read since they have become read-only. */
 static bool read_rounds(struct cluster *cluster)
 {
     struct backup_writer *writer = cluster->group.writer;
@@ -631,11 +664,13 @@ static bool read_rounds(struct cluster *cluster)
         if (!begin(cluster) ||
             (cluster->spool != NULL && writer->summary.gaps == NULL && !catch_up(cluster)))
             return false;
-        if (cluster->spool != NULL && !cluster->is_whole)
+        const bool has_gaps = writer->summary.gaps != NULL;
+        const bool has_shrunk = has_gaps && cluster->after.read_only > cluster->before.read_only;
+        if (cluster->spool != NULL && !cluster->is_whole && !has_shrunk)
             return true;
         cluster->is_whole = cluster->is_whole && !lacks_bucket(cluster);
-        if (cluster->is_whole || cluster->options->no_pause || writer->summary.gaps != NULL ||
-            writer->part == NULL || rewinds == REWINDS_MAX)
+        const bool is_final = cluster->is_whole || cluster->options->no_pause || has_gaps;
+        if ((is_final && !has_shrunk) || writer->part == NULL || rewinds == REWINDS_MAX)
             return true;
         backup_spool_destroy(cluster->spool);
         cluster->spool = NULL;
@@ -699,6 +734,7 @@ bool backup_cluster(struct backup_writer *writer, struct torc_client *client)
         torc_client_close(cluster->other_client[i]);
     backup_counts_free(&cluster->before);
     backup_counts_free(&cluster->after);
+    read_only_free(&cluster->read_only);
     backup_close(&parent);
     free(cluster);
     return fine;

@@ -75,11 +75,14 @@ static void take_verdict(void *context, const struct client_result *result)
         return;
     memcpy(&partition->verdict, result->value, sizeof partition->verdict);
     partition->answered = true;
+    partition->version = result->version;
     all->silent--;
     all->decided += partition->verdict.decided;
     all->committed += partition->verdict.committed;
     all->prepared += partition->verdict.prepared;
     all->holds += partition->verdict.holds;
+    all->read_only += partition->verdict.in_doubt.is_read_only;
+    all->decisions_in_doubt += partition->verdict.in_doubt.decisions;
 }
 
 void backup_renew_ring(struct torc_client *client, uint64_t timeout_ns)
@@ -103,8 +106,10 @@ bool backup_counts_read(
         if (!list_partitions(counts))
             return false;
         counts->silent = counts->partitions;
-        struct client_call call = {
-            .key = &ask, .deadline_ns = client_deadline(timeout_ns), .done = take_verdict};
+        struct client_call call = {.key = &ask,
+            .argument = counts->as_applied ? WIRE_AS_APPLIED : 0,
+            .deadline_ns = client_deadline(timeout_ns),
+            .done = take_verdict};
         for (uint32_t i = 0; i < counts->partitions; i++) {
             call.context = &counts->partition[i];
             const bool is_sent = submit(client, &counts->partition[i], call);
@@ -119,7 +124,7 @@ bool backup_counts_read(
 void backup_counts_free(struct backup_counts *counts)
 {
     free(counts->partition);
-    *counts = (struct backup_counts){0};
+    *counts = (struct backup_counts){.as_applied = counts->as_applied};
 }
 
 /* Returns the partition that had this one's keys, or NULL. Both heirs of a division get the counts.
@@ -148,6 +153,21 @@ static bool has_lost_class(const struct backup_counts *before, const struct back
     return false;
 }
 
+static bool has_decided(const struct partition_counts *partition)
+{
+    return partition->verdict.decided != 0 || partition->verdict.in_doubt.decisions != 0;
+}
+
+/* A read-only chain gets other entries in doubt only after it has applied some. */
+static bool has_decided_since(
+    const struct partition_counts *then, const struct partition_counts *now)
+{
+    const uint16_t in_doubt = now->verdict.in_doubt.decisions;
+    return then->verdict.decided != now->verdict.decided ||
+           then->verdict.in_doubt.decisions != in_doubt ||
+           (in_doubt != 0 && then->version != now->version);
+}
+
 bool backup_counts_agree(const struct backup_counts *before, const struct backup_counts *after)
 {
     uint32_t from = 0;
@@ -155,8 +175,7 @@ bool backup_counts_agree(const struct backup_counts *before, const struct backup
         const struct partition_counts *now = &after->partition[i];
         const struct partition_counts *then = earlier(before, now, &from);
         /* A count that fell to 0 is of a partition that has lost its data. */
-        if (now->answered && now->verdict.decided == 0 &&
-            (then == NULL || then->verdict.decided == 0))
+        if (now->answered && !has_decided(now) && (then == NULL || !has_decided(then)))
             continue;
         if (then == NULL || then->answered != now->answered)
             return false;
@@ -164,8 +183,9 @@ bool backup_counts_agree(const struct backup_counts *before, const struct backup
          * that is only silent may serve other clients. */
         if (!now->answered && (before->holds != 0 || !(then->is_down && now->is_down)))
             return false;
-        if (now->answered &&
-            (then->verdict.decided != now->verdict.decided || then->verdict.committed != 0))
+        const bool was_ending =
+            then->verdict.committed != 0 || then->verdict.in_doubt.decisions != 0;
+        if (now->answered && (has_decided_since(then, now) || (was_ending && !before->are_ended)))
             return false;
     }
     return !has_lost_class(before, after);

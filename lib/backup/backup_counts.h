@@ -18,17 +18,20 @@ struct partition_counts {
     bool answered;
     bool is_down; /* the ring had no replica that serves */
     struct wire_verdict verdict;
+    uint64_t version; /* of its last applied entry */
 };
 
 /* Begin with all bytes 0. */
 struct backup_counts {
+    bool as_applied; /* the caller sets it if it can replay entries in doubt: see WIRE_AS_APPLIED */
+    bool are_ended;  /* the caller sets it once it has all writes of the committed transactions */
     struct torc_client *client;
     struct partition_counts *partition; /* allocated */
     uint32_t partitions, waiting;
     bool is_stale; /* a partition was divided, or a bucket removed */
     /* Sums. */
-    uint32_t silent;
-    uint64_t decided, committed, prepared, holds;
+    uint32_t silent, read_only;
+    uint64_t decided, committed, prepared, holds, decisions_in_doubt;
 };
 
 /* False if the ring says that no replica of that place is up. */

@@ -10,6 +10,7 @@
 #include "engine/store/kv/kv_scan_changes.h"
 #include "engine/wire/eras.h"
 #include "engine/wire/level.h"
+#include "engine/wire/replica_scan.h"
 #include "engine/wire/scan_trains.h"
 #include "lib/backup/chunk_queue.h"
 #include "lib/backup/item_table.h"
@@ -279,7 +280,10 @@ static struct buffered *begin_reading(struct run *run, uint32_t number, struct t
 
 static bool hand_over(struct run *run, struct frozen_partition *partition)
 {
-    const bool is_taken = run->scan->take(run->scan->context, partition);
+    const struct frozen_scan *scan = run->scan;
+    const bool is_taken = scan->replicas != NULL
+                              ? scan->replicas->take(scan->replicas->context, partition)
+                              : scan->take(scan->context, partition);
     partition->begins = false;
     run->scanner.heard_ns = client_now_ns(); /* a pipe may have blocked for long */
     return is_taken;
@@ -305,7 +309,7 @@ static bool take_batch(struct run *run, const struct scanner_batch *batch)
     buffered->partition.chunk = chunk;
     buffered->partition.ends = ends;
     run->scan->open_keys += batch->piece.keys;
-    if (run->scanner.items != 0)
+    if (kv_scan_is_of_items(run->scanner.items))
         count_steps(run->scan, buffered, chunk);
     if (ends) /* before the caller counts it as complete */
         end_reading(run->scan, state);
@@ -478,7 +482,9 @@ static void run_begin(struct run *run, struct team *team, uint32_t threads)
     scanner->bucket = client->bucket;
     scanner->bandwidth = scan->bandwidth / threads;
     scanner->claims = threads > 1 ? &team->claims : NULL;
-    if (scan->scan.records && frozen_has_items(client, client->bucket))
+    if (scan->replicas != NULL)
+        scanner->items = WIRE_SCAN_REPLICA;
+    else if (scan->scan.records && frozen_has_items(client, client->bucket))
         scanner->items = scan->needs_no_values && client_ring_table(client)->level >= LEVEL_0_3
                              ? KV_SCAN_SIZES
                              : KV_SCAN_CHANGES;
@@ -533,7 +539,15 @@ static uint32_t divide_work(struct team *team, struct run *run, struct source *s
     for (uint32_t i = 0; i < scan->partitions; i++)
         team->partition[source[i].number].thread = i * threads / scan->partitions;
     for (uint32_t i = 0; i < scan->partitions && !team->has_failed; i++) {
-        const struct partition_state *state = &team->partition[i];
+        struct partition_state *state = &team->partition[i];
+        if (scan->replayed != NULL && scan->replicas != NULL)
+            state->rest = scan->replayed[i];
+        else if (scan->replayed != NULL && scan->replayed[i] != RING_NO_RANGE)
+            state->rest = RING_NO_RANGE;
+        if (state->rest == RING_NO_RANGE) {
+            team->scan->done++;
+            continue;
+        }
         const uint64_t since = scan->since != NULL ? scan->since[i].version : 0;
         team->has_failed = !read_rest(&run[state->thread],
             (struct scanner_part){.since = since, .range = state->rest, .number = i});

@@ -50,6 +50,12 @@ static inline struct backup_moment frozen_moment_saved(const struct frozen_parti
 /* Enough for a cluster to replace a failed node. */
 #define FROZEN_PATIENCE_NS UINT64_C(30000000000)
 
+/* Who gets the chunks of a scan of whole replicas (replay.h). */
+struct frozen_replicas {
+    bool (*take)(void *context, const struct frozen_partition *partition);
+    void *context;
+};
+
 struct frozen_scan {
     struct backup_job *job;
     struct torc_client *client;
@@ -86,6 +92,11 @@ struct frozen_scan {
      * workers for them. Of the callbacks, only `take` and `removed` run in those threads. */
     struct torc_client **other_client;
     uint32_t other_clients;
+    /* NULL, or by partition: its range if it is replayed, else RING_NO_RANGE. A scan with
+     * `replicas` reads only these ranges, even if they were split since. Any other scan reads the
+     * rest. */
+    const uint32_t *replayed;
+    const struct frozen_replicas *replicas;
 
     uint32_t partitions; /* filled in by frozen_run, like the rest */
     _Atomic uint32_t done;

@@ -56,6 +56,7 @@ static enum torc_status ask(struct piece *piece, uint32_t range, uint64_t deadli
         .bucket = piece->call->bucket,
         .key = &question,
         .key_bytes = sizeof question,
+        .argument = piece->call->as_applied ? WIRE_AS_APPLIED : 0,
         .deadline_ns = deadline_ns,
         .done = answered,
         .context = piece};
@@ -119,8 +120,11 @@ enum torc_status client_branch_state(
     struct torc_client *client, struct wire_key anchor, uint64_t timeout_ns, uint8_t *state)
 {
     struct client_branch branch = {.anchor = anchor, .account = client->config.account};
-    const struct client_doubts_call call = {
-        anchor.bucket, ~WIRE_TX_HOLDS, timeout_ns, take_state, &branch};
+    const struct client_doubts_call call = {.bucket = anchor.bucket,
+        .states = ~WIRE_TX_HOLDS,
+        .timeout_ns = timeout_ns,
+        .visit = take_state,
+        .context = &branch};
     const uint64_t deadline_ns = client_deadline(timeout_ns);
     const size_t bytes = anchor.key.bytes + WIRE_TX_ID_BYTES + 1;
     uint8_t record[TORC_KEY_BYTES_MAX] = {0};
@@ -192,9 +196,12 @@ static int by_age(const void *one, const void *other)
 enum torc_status client_branches_find(struct torc_client *client, uint16_t bucket,
     uint64_t timeout_ns, struct client_branches *branches)
 {
-    const enum torc_status status = client_each_doubt(
-        client, &(struct client_doubts_call){bucket, 1u << WIRE_TX_PREPARED | WIRE_TX_HEURISTICS,
-                    timeout_ns, add_branch, branches});
+    const enum torc_status status =
+        client_each_doubt(client, &(struct client_doubts_call){.bucket = bucket,
+                                      .states = 1u << WIRE_TX_PREPARED | WIRE_TX_HEURISTICS,
+                                      .timeout_ns = timeout_ns,
+                                      .visit = add_branch,
+                                      .context = branches});
     struct client_branch *branch = branches->branch;
     if (branches->count == 0)
         return status;

@@ -18,6 +18,7 @@ struct client_doubts_call {
     /* Runs as a callback, with the program's numbers of buckets. False ends the walk with BUSY. */
     bool (*visit)(void *context, const struct wire_doubt *doubt);
     void *context;
+    bool as_applied; /* see WIRE_AS_APPLIED */
 };
 
 /* Visits each doubt that exists all the while; twice, if its partition is divided meanwhile. */

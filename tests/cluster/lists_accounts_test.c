@@ -8,6 +8,7 @@
 
 #include "engine/cluster/state.h"
 #include "engine/store/tx/answers.h"
+#include "engine/wire/replica_scan.h"
 #include "tests/harness/actor.h"
 #include "tests/harness/group.h"
 #include "tests/harness/pages.h"
@@ -18,20 +19,13 @@
 
 static uint8_t large[5000];
 
-/* Returns a client whose account has the keys that begin with "my/". */
-static struct caller *start(uint8_t rights, uint32_t rate, uint16_t *id)
+static struct caller *start_as(struct account account, uint16_t *id)
 {
     struct world *world = tale_world(&(struct world_config){.nodes = 3, .partitions = 1});
     const struct {
         struct wire_admin admin;
         struct account account;
-    } add = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_ADD},
-        {.salt = 1,
-            .rights = rights,
-            .rate = rate,
-            .name = "me",
-            .prefixes = 1,
-            .prefix = {{3, "my/"}}}};
+    } add = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_ADD}, account};
     const unsigned leader = world_leader(world);
     uint8_t packet[WIRE_PACKET_BYTES];
     struct wire_builder builder;
@@ -46,6 +40,18 @@ static struct caller *start(uint8_t rights, uint32_t rate, uint16_t *id)
     world_run(world, 200 * MS);
     *id = account_named(&world_newest(world)->accounts, "me")->id;
     return caller_create(world, 1, *id);
+}
+
+/* Returns a client whose account has the keys that begin with "my/". */
+static struct caller *start(uint8_t rights, uint32_t rate, uint16_t *id)
+{
+    return start_as((struct account){.salt = 1,
+                        .rights = rights,
+                        .rate = rate,
+                        .name = "me",
+                        .prefixes = 1,
+                        .prefix = {{3, "my/"}}},
+        id);
 }
 
 static void finish(struct caller *caller)
@@ -252,6 +258,28 @@ static void results_are_kept_for_their_account(void **state)
     pages_give(arena.base, bytes);
 }
 
+static enum torc_status scan_replica(struct caller *caller)
+{
+    const struct torc_scan_frozen question = {.wanted = WIRE_SCAN_REPLICA};
+    caller_begin_scan(
+        caller, (struct client_call){
+                    .key = &question, .key_bytes = sizeof question, .level = WIRE_READ_TAIL});
+    const enum torc_status status = caller_await(caller);
+    finish(caller);
+    return status;
+}
+
+static void only_an_admin_with_all_keys_gets_a_whole_replica(void **state)
+{
+    (void)state;
+    struct account account = {.salt = 1, .rights = ALL, .name = "me"};
+    uint16_t id;
+    assert_int_equal(scan_replica(start_as(account, &id)), TORC_STATUS_FORBIDDEN);
+    account.rights |= ACCOUNT_ADMIN;
+    assert_int_equal(scan_replica(start_as(account, &id)), TORC_STATUS_OK);
+    assert_int_equal(scan_replica(start(account.rights, 0, &id)), TORC_STATUS_FORBIDDEN);
+}
+
 TEST_GROUP(lists_accounts)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +292,7 @@ TEST_GROUP(lists_accounts)
         cmocka_unit_test(each_action_counts_for_the_rate),
         cmocka_unit_test(a_lease_outlasts_the_wait_for_the_rate),
         cmocka_unit_test(results_are_kept_for_their_account),
+        cmocka_unit_test(only_an_admin_with_all_keys_gets_a_whole_replica),
     };
     return GROUP_RUN(tests);
 }

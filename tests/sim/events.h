@@ -27,6 +27,7 @@
     X(full_logs, "crashes of all nodes while a log was full")                                      \
     X(uneven_power, "power failures that hit one node first")                                      \
     X(other_file, "leaders whose file differed from the others")                                   \
+    X(read_in_doubt, "reads that were refused for an entry in doubt")                              \
     X(one_copy, "long times with one copy")                                                        \
     X(cut, "cuts of the network")                                                                  \
     X(accusation_in_change, "accusations during a join, a leave, a new order or a split")          \

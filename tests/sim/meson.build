@@ -15,6 +15,7 @@ sim_sources = files(
   'checks/fate.c',
   'checks/outage.c',
   'checks/progress.c',
+  'checks/refusals.c',
   'checks/promise.c',
   'checks/rollout.c',
   'checks/rules.c',
@@ -78,7 +79,7 @@ sim_dep = declare_dependency(link_with: sim, dependencies: [cluster_world_dep, c
 # another, so they link the engine file by file, without LTO.
 sim_link_args = []
 foreach name : ['machine_apply_burst', 'session_apply', 'session_applied', 'vnode_request_defer',
-    'kv_remove_key', 'raft_step', 'vnode_read']
+    'kv_remove_key', 'raft_step', 'vnode_read', 'vnode_refuse_frame']
   sim_link_args += '-Wl,--wrap=' + name
 endforeach
 sim_taps_dep = declare_dependency(link_whole: engine_by_file, link_args: sim_link_args)

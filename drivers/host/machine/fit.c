@@ -68,12 +68,13 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
 
 /*
  * Some nodes of release 0.5.0 have used up both the spare parts and their backlogs. So later growth
- * comes out of the rest of PROGRAM_BYTES, which it lowers by about 1 MiB at most. If a structure
+ * comes out of the rest of PROGRAM_BYTES, which it lowers by a few MiB at most. If a structure
  * grows, host_fit_test fails until its bytes are added here.
  */
 static uint64_t growth_since_0_5(const struct node_config *engine, const struct host_shape *shape)
 {
-    const uint64_t worker = 128 + 8 * links_of_worker(engine);
+    const uint64_t doubts = (17u << 10) + UINT64_C(24) * engine->vnodes_max;
+    const uint64_t worker = 128 + 8 * links_of_worker(engine) + doubts;
     return (27u << 10) + UINT64_C(1082) * engine->members_max + shape->workers * worker;
 }
 

@@ -54,6 +54,75 @@ int node_salvage_find(
     return 0;
 }
 
+/* ---- a replica of a running cluster ---- */
+
+int node_salvage_copy_begin(
+    struct node *node, const struct wire_replica_head *head, struct node_salvaged *replica)
+{
+    struct vnode_set *set = &node->worker[0]->vnodes;
+    TORC_ASSERT(set->ring == NULL && set->disk == NULL);
+    if (head->class >= RING_CLASSES_MAX || head->quota == 0)
+        return -TORC_EINVAL;
+    set->first_blocks[head->class] = head->quota;
+    const struct vnode_base base = {
+        .number = head->applied, .class = head->class, .served_by = set->served_by[0]};
+    *replica = (struct node_salvaged){
+        .last = head->applied, .vnode = vnode_restore_begin(set, head->partition, &base)};
+    if (replica->vnode == VNODE_NONE)
+        return -TORC_ENOMEM;
+    const size_t record_at = offsetof(struct wire_replica_head, record);
+    return vnode_piece_restore(set, replica->vnode, head->applied, WIRE_SNAPSHOT_VNODE, true,
+        (const uint8_t *)head + record_at, (uint32_t)(sizeof *head - record_at), NULL);
+}
+
+int node_salvage_copy_store(
+    struct node *node, const struct node_salvaged *replica, struct torc_bytes records)
+{
+    struct vnode_set *set = &node->worker[0]->vnodes;
+    if (records.bytes == 0)
+        return 0;
+    const uint64_t room = vnode_limits_piece_begin(set, replica->vnode, (uint32_t)records.bytes);
+    const int result = vnode_piece_restore(set, replica->vnode, replica->last,
+        WIRE_SNAPSHOT_SERVICE, false, records.data, (uint32_t)records.bytes, NULL);
+    vnode_limits_piece_end(set, replica->vnode, room);
+    return result;
+}
+
+/* Applies the first of the entries, and takes it off. */
+static int apply_copied(struct vnode_set *set, uint32_t vnode, struct torc_bytes *entries)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct wire_entry *entry = entries->data;
+    if (entries->bytes < sizeof *entry || entry->request.length > WIRE_ENTRY_BYTES_MAX)
+        return -TORC_EINVAL;
+    const uint32_t bytes = wire_pad(wire_entry_bytes(entry));
+    if (bytes > entries->bytes || wire_entry_check(entry, wire_entry_bytes(entry)) != WIRE_TAKEN ||
+        entry->sequence != chain->log.last + 1 || entry->epoch < chain->last_epoch)
+        return -TORC_EINVAL;
+    *entries = (struct torc_bytes){(const uint8_t *)entry + bytes, entries->bytes - bytes};
+    const int result = chain_restore_entry(&set->chains, vnode, entry);
+    return result != 0 ? result : vnode_restore_commit(set, vnode, entry->sequence);
+}
+
+int node_salvage_copy_end(struct node *node, struct node_salvaged *replica,
+    struct torc_bytes sessions, struct torc_bytes entries)
+{
+    struct vnode_set *set = &node->worker[0]->vnodes;
+    const uint32_t vnode = replica->vnode;
+    int result = set->service->ops->restore_end(set->service, vnode);
+    if (result == 0)
+        result = vnode_piece_restore(set, vnode, replica->last, WIRE_SNAPSHOT_SESSIONS, true,
+            sessions.data, (uint32_t)sessions.bytes, NULL);
+    if (result != 0)
+        return result;
+    vnode_limits_wake(set, vnode);
+    while (result == 0 && entries.bytes != 0)
+        result = apply_copied(set, vnode, &entries);
+    replica->last = set->chains.chain[vnode].applied;
+    replica->time_ms = set->chains.chain[vnode].time_ms;
+    return result;
+}
+
 /* ---- transactions ---- */
 
 static struct kv_call call_of(const struct vnode_set *set, const struct node_salvaged *replica,

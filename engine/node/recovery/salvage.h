@@ -13,6 +13,7 @@
 #define NODE_RECOVERY_SALVAGE_H
 
 #include "engine/node/node.h"
+#include "engine/wire/replica_scan.h"
 #include "engine/wire/tx.h"
 
 /* A replica as the logs have it. */
@@ -38,6 +39,18 @@ void node_salvage_begin(struct node *node, uint32_t kv_blocks);
  */
 int node_salvage_find(
     struct node *node, uint16_t class, uint16_t partition, struct node_salvaged *replica);
+
+/*
+ * In place of all that, a new node without a disk can take one replica of a running cluster, as a
+ * replica scan brings it: the head, the store's records in any number of calls, and then the rest.
+ * The last call applies the entries. Each returns 0, -TORC_EINVAL or -TORC_ENOMEM.
+ */
+int node_salvage_copy_begin(
+    struct node *node, const struct wire_replica_head *head, struct node_salvaged *replica);
+int node_salvage_copy_store(
+    struct node *node, const struct node_salvaged *replica, struct torc_bytes records);
+int node_salvage_copy_end(struct node *node, struct node_salvaged *replica,
+    struct torc_bytes sessions, struct torc_bytes entries);
 
 /* Visits the holds or commit records of one state. False: `visit` has returned false. */
 typedef bool node_salvage_visit(void *context, const struct wire_doubt *doubt);

@@ -34,8 +34,10 @@ uint32_t vnode_restore_begin(
     chain->epoch = base->epoch;
     set->chains.cold[vnode].begun = base->begun;
     log_begin(set->chains.log, vnode, base->number);
-    set->disk->journal->vnode[vnode].place = base->place;
-    set->disk->unplaced++;
+    if (set->disk != NULL) { /* a backup restores replicas without one */
+        set->disk->journal->vnode[vnode].place = base->place;
+        set->disk->unplaced++;
+    }
     set->stale.may_exist = true;
     vnode_limits_rest(set, vnode);
     return vnode;

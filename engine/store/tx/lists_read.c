@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/replication/vnode_internal.h"
+#include "engine/store/doubt.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/tx/kv_actions.h"
 #include "engine/store/tx/lists.h"
@@ -48,8 +49,7 @@ bool lists_read_is_dirty(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     const uint64_t unapplied = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
-    if (wire_operations[request->operation].by_range ||
-        (unapplied > VNODE_READ_SUFFIX && !set->chains.cold[vnode].read_only))
+    if (wire_operations[request->operation].by_range || unapplied > VNODE_READ_SUFFIX)
         return true;
     struct lists_keys keys = lists_keys_of(request);
     for (struct wire_key key; lists_keys_next(&keys, &key);) {
@@ -94,6 +94,8 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
     struct kv_outcome outcome;
     call.command.sequence =
         vnode_service_number(set, read->vnode, set->chains.chain[read->vnode].applied);
+    if (read->request->operation == WIRE_OP_VERDICT && wire_asks_as_applied(read->request))
+        call.in_doubt = doubt_describe(set, read->vnode);
     kv_ask(store_kv(set), read->vnode, &call, &outcome);
     const bool is_lookup = read->request->operation == WIRE_OP_LOOKUP;
     COUNT_ADD(set->counters->lists_read, is_lookup);
@@ -135,7 +137,8 @@ static void answer_missing(struct vnode_set *set, const struct lists_read *read,
     if ((uint8_t)ticket == WIRE_TICKET_ENTRY && wire_ticket_is_after(ticket, chain->applied) &&
         !wire_ticket_is_after(ticket, chain->log.last)) {
         chain_hurry_all(&set->chains);
-        vnode_reply(set, &read->caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
+        vnode_reply(
+            set, &read->caller, chain_wait_status(chain, TORC_STATUS_BUSY), 0, VNODE_BUSY_DELAY_US);
         return;
     }
     COUNT(set->counters->results_gone);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/replication/head.h"
+#include "engine/store/doubt.h"
 #include "engine/store/kv/tx/kv_actions.h"
 #include "engine/store/tx/lists.h"
 
@@ -182,8 +183,14 @@ void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
     if (vnode == VNODE_NONE ||
         set->ring->level < (asked->verb == WIRE_END_CLOSE ? LEVEL_0_3 : LEVEL_ACTIONS) ||
         !chain_is_head(&set->chains.chain[vnode]) || !store_serves(set, vnode) ||
-        !bucket_takes(set, vnode, asked) || !vnode_may_append_unasked(set, vnode) ||
-        answer_waiting(set, vnode, asked))
+        !bucket_takes(set, vnode, asked))
+        return;
+    /* Scans pass the locks of a branch that is known to be prepared (T21). A read-only chain still
+     * knows that, unless the step that decides the branch may be in doubt. */
+    const bool may_append = vnode_may_append_unasked(set, vnode);
+    const bool knows = may_append || (store_is_read_only(set, vnode) && vnode_lease_in_force(set) &&
+                                         !vnode_log_has(set, vnode, WIRE_OP_END));
+    if (!knows || answer_waiting(set, vnode, asked) || !may_append)
         return;
     uint8_t bytes[sizeof(struct wire_request) + 2 * WIRE_RESOLVE_BYTES_MAX];
     const struct wire_request *request = request_of(

@@ -11,7 +11,6 @@
 #define KNOWN_FAULT_LIST(X)                                                                        \
     X(full_logs, "after all nodes have crashed with full logs, chains take no write")              \
     X(uneven_power, "two of three nodes serve nothing if one of them lost power first")            \
-    X(blocked_reads, "on the last copy, a transaction in doubt blocks reads of other keys")        \
     X(forgotten_majority, "after a hiccup, a damaged replica is not repaired by itself")           \
     X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")
 

@@ -25,9 +25,8 @@ static void plan_full_logs(struct plan *plan)
 
 void scenes_draw(struct plan *plan)
 {
-    static const enum plan_scene scene_of[KNOWN_FAULTS] = {[KNOWN_full_logs] = SCENE_FULL_LOGS,
-        [KNOWN_uneven_power] = SCENE_UNEVEN_POWER,
-        [KNOWN_blocked_reads] = SCENE_ONE_COPY};
+    static const enum plan_scene scene_of[KNOWN_FAULTS] = {
+        [KNOWN_full_logs] = SCENE_FULL_LOGS, [KNOWN_uneven_power] = SCENE_UNEVEN_POWER};
     struct prng prng = {plan->seed ^ 0x5ce9e5ull};
     if (plan->kind == PLAN_VARIED || !plan_is_on_disk(plan) || plan->recovers || plan->settings)
         return;
@@ -164,7 +163,6 @@ static void play_one_copy(struct run *run, struct prng *prng)
 {
     const struct plan *plan = &run->plan;
     const unsigned down = draw_data_node(run, prng, 0), second = draw_data_node(run, prng, down);
-    const bool has_batches = plan->transactions || plan->tables || plan->watches || plan->logs;
     crash_under_load(run, down);
     if (plan->kind == PLAN_SHIPPED) {
         world_run(run->world, 4 * plan_lease_ns(plan));
@@ -177,7 +175,7 @@ static void play_one_copy(struct run *run, struct prng *prng)
     world_run(run->world, plan->length_ns / 2); /* in a run of a minute, beyond voter_away */
     if (plan->kind == PLAN_PAIR && has_one_class(run))
         progress_demand(run->progress, PROBE_WRITES);
-    else if (plan->world.nodes == 3 && (!has_batches || plan_shows(plan, KNOWN_blocked_reads)))
+    else if (plan->world.nodes == 3)
         progress_demand(run->progress, PROBE_READS);
     world_lose_if(run->world, NULL, NULL);
 }

@@ -15,6 +15,7 @@
 #include "engine/replication/session/session_table.h"
 #include "engine/store/kv/kv_change.h"
 #include "engine/store/tx/lists.h"
+#include "tests/sim/checks/refusals.h"
 #include "tests/sim/record/once.h"
 #include "tests/sim/run_internal.h"
 #include "tools/load/value.h"
@@ -32,6 +33,7 @@ TAP(vnode_request_defer);
 TAP(kv_remove_key);
 TAP(raft_step);
 TAP(vnode_read);
+TAP(vnode_refuse_frame);
 
 static struct {
     struct run *run;
@@ -92,7 +94,8 @@ static void describe(struct record_entry *out, const struct vnode_set *set, uint
 
 void tap_machine_apply_burst(struct vnode_set *set)
 {
-    if (taps.run == NULL || taps.run->options->no_checks) {
+    const bool is_copy_of_backup = set->ring == NULL && set->disk == NULL;
+    if (taps.run == NULL || taps.run->options->no_checks || is_copy_of_backup) {
         real_machine_apply_burst(set);
         return;
     }
@@ -192,6 +195,24 @@ void tap_vnode_read(
     if (taps.run != NULL && set->counters->reads_clean != answered &&
         !disaster_ignores(&taps.run->disaster, id))
         rules_check_read(taps.run->rules, id, set, &asked);
+}
+
+void tap_vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
+    struct torc_addr client, uint16_t status, uint32_t delay_us)
+{
+    real_vnode_refuse_frame(set, frame, client, status, delay_us);
+    if (taps.run == NULL || frame->type != WIRE_FRAME_READ || status != TORC_STATUS_TOO_FEW)
+        return;
+    HAPPENED(read_in_doubt, 1);
+    if (refusal_has_reason(set, frame))
+        return;
+    char why[160];
+    snprintf(why, sizeof why,
+        "node %u refuses a read (operation %u) in partition %u.%u that no entry in doubt can "
+        "change",
+        worker_of(set)->self_id, ((const struct wire_request *)(frame + 1))->operation,
+        frame->class, frame->partition);
+    run_fail(taps.run, "progress", why);
 }
 
 /* ---- Raft's commands ---- */

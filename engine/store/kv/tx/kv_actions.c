@@ -177,7 +177,8 @@ static uint16_t kv_verdict(struct kv_acting *acting)
         .decided = hidden->counts.decided,
         .committed = hidden->committed,
         .prepared = hidden->prepared,
-        .holds = hidden->holds};
+        .holds = hidden->holds,
+        .in_doubt = acting->call->in_doubt};
     wire_bytes_put(&acting->results, &verdict, sizeof verdict);
     return TORC_STATUS_OK;
 }

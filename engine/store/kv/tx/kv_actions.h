@@ -20,10 +20,11 @@
 struct kv_call {
     /* As for any operation, with its times. `value` is the body; `expiry_ms` is not used. */
     struct torc_command command;
-    uint32_t account;       /* DOUBTS: only those of this account; 0: all */
-    uint32_t margin_ms;     /* is added to relative expiries */
-    uint32_t out_bytes;     /* DOUBTS: of the answer, unless one hold needs more */
-    uint32_t results_limit; /* a list with more bytes of results is refused; 0: none is */
+    uint32_t account;              /* DOUBTS: only those of this account; 0: all */
+    uint32_t margin_ms;            /* is added to relative expiries */
+    uint32_t out_bytes;            /* DOUBTS: of the answer, unless one hold needs more */
+    uint32_t results_limit;        /* a list with more bytes of results is refused; 0: none is */
+    struct wire_in_doubt in_doubt; /* VERDICT: goes into the answer */
 };
 
 struct kv_outcome {
