@@ -23,34 +23,31 @@ static bool is_wanted(const struct link *link, uint64_t now_ns)
            !link->lease.is_suspect && link->path_ns < lease_ns / 2;
 }
 
-/* A read lease counts from the link's last timed packet. The next one leaves when a quarter is
- * left. While that is overdue, the link is looked at again after each quarter. */
+static void look_again(struct link_common *links, uint64_t at_ns)
+{
+    if (links->renew_ns == 0 || at_ns < links->renew_ns)
+        links->renew_ns = at_ns;
+}
+
+/* All reads until the next look count as one use, so a single burst of them causes no renewal. */
+void read_renewal_note_use(struct vnode_set *set, uint32_t link)
+{
+    struct link *used = &set->chains.link[link];
+    used->lease.was_used = true;
+    if (used->common != NULL)
+        look_again(used->common, set->chains.now_ns + used->common->lease_ns / 4);
+}
+
+/* A read lease counts from the link's last timed packet. It is renewed when a quarter is left. */
 static uint64_t due_ns(const struct link *link)
 {
     return link->timing.sent_ns + link->common->lease_ns / 4 * 3;
 }
 
-static void schedule(const struct link *link, uint64_t now_ns)
-{
-    struct link_common *links = link->common;
-    const uint64_t next_ns = due_ns(link) > now_ns ? due_ns(link) : now_ns + links->lease_ns / 4;
-    if (links->renew_ns == 0 || next_ns < links->renew_ns)
-        links->renew_ns = next_ns;
-}
-
-void read_renewal_note_use(struct vnode_set *set, uint32_t link)
-{
-    struct link *used = &set->chains.link[link];
-    if (used->common == NULL)
-        return;
-    earn(used, set->chains.now_ns);
-    if (is_wanted(used, set->chains.now_ns))
-        schedule(used, set->chains.now_ns);
-}
-
+/* Also renews those that are due soon, so that many links cause no more looks than a few. */
 static __attribute__((noinline)) void renew(struct vnode_set *set, struct link_common *links)
 {
-    const uint64_t now_ns = set->chains.now_ns;
+    const uint64_t now_ns = set->chains.now_ns, soon_ns = now_ns + links->lease_ns / 8;
     links->renew_ns = 0;
     for (uint32_t i = 0; i < set->chains.links; i++) {
         struct link *link = &set->chains.link[i];
@@ -58,9 +55,9 @@ static __attribute__((noinline)) void renew(struct vnode_set *set, struct link_c
             earn(link, now_ns);
         if (!is_wanted(link, now_ns))
             continue;
-        if (now_ns >= due_ns(link) && link->timing.number == LINK_UNTIMED)
+        if (due_ns(link) <= soon_ns && link->timing.number == LINK_UNTIMED)
             vnode_probe(set, i);
-        schedule(link, now_ns);
+        look_again(links, due_ns(link) > soon_ns ? due_ns(link) : soon_ns);
     }
 }
 
