@@ -158,13 +158,22 @@ void client_answered(struct client_core *core, struct client_request *request, b
     request->tries = 0;
 }
 
+/* The tail answers a SESSION_OPEN. On a fast network, the session's first write then reaches the
+ * head just before the news of that commit, and is answered BUSY. */
+static bool may_have_outrun_its_session(const struct client_request *request)
+{
+    return request->hint == TORC_STATUS_BUSY && !client_is_read(request) && request->number == 1 &&
+           request->retries == 0;
+}
+
 /* Returns the shortest delay in ns. It is very short if the node refused the request since it does
- * not have this client's ring yet. */
+ * not have this client's ring or session yet. */
 static uint64_t min_delay(const struct client_core *core, const struct client_request *request)
 {
     const uint64_t floor_ns = core->config.rto_min_ns / 2 + 1;
     const uint64_t soon_ns = (uint64_t)RING_SOON << (request->tries < 8 ? request->tries : 8);
-    return client_refused_for_ring(request) && soon_ns < floor_ns ? soon_ns : floor_ns;
+    const bool is_early = client_refused_for_ring(request) || may_have_outrun_its_session(request);
+    return is_early && soon_ns < floor_ns ? soon_ns : floor_ns;
 }
 
 /* A head that was replaced may not know it, and go on asking for patience. Reads need no such

@@ -109,6 +109,21 @@ static void a_read_of_a_reused_slot_takes_no_old_answer(void **state)
     assert_true(second.ended);
 }
 
+static void the_first_write_of_a_session_is_repeated_soon_but_only_once(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    assert_int_equal(fake_put(fake, "key", "v", &result), 0);
+    fake_settle(fake);
+    for (unsigned refusals = 0; refusals < 2; refusals++) {
+        answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_BUSY, 200);
+        fake_run(fake, MS / 2, 0);
+        assert_int_equal(fake_count(fake, WIRE_OP_PUT), 2);
+    }
+    answer(fake, fake_last(fake, WIRE_OP_PUT), TORC_STATUS_OK, 0);
+    assert_int_equal(result.outcome, TORC_DONE);
+}
+
 static void busy_waits_as_long_as_it_says(void **state)
 {
     struct fake *fake = *state;
@@ -292,6 +307,8 @@ TEST_GROUP(client_retry)
         cmocka_unit_test_setup_teardown(a_second_reply_is_dropped_and_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_read_of_a_reused_slot_takes_no_old_answer, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            the_first_write_of_a_session_is_repeated_soon_but_only_once, setup, teardown),
         cmocka_unit_test_setup_teardown(busy_waits_as_long_as_it_says, setup, teardown),
         cmocka_unit_test_setup_teardown(a_write_that_stays_busy_asks_for_the_ring, setup, teardown),
         cmocka_unit_test_setup_teardown(not_ready_to_the_end_says_so, setup, teardown),
