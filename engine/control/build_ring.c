@@ -7,6 +7,9 @@
 
 #include "engine/control/internal.h"
 #include "engine/control/peers/peers.h"
+#include "engine/ring/table.h"
+
+#define SAMPLE_CHAINS 16u
 
 bool build_ring_wanted(const struct membership *m)
 {
@@ -67,6 +70,30 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
     return out;
 }
 
+/* True if the chain is as in the ring before. All that can change without a new chain epoch
+ * concerns a chain with a flag, a joiner, a leaver, lost writes or another quota. */
+static bool is_at_rest(const struct state_chain *chain, const struct ring *before, uint32_t place)
+{
+    return chain->epoch == before->chain_epoch[place] && chain->quota == before->quota[place] &&
+           (chain->flags | chain->joined | chain->leaver | chain->resumed.ahead) == 0 &&
+           (before->chain_flags[place] | before->leaver[place]) == 0;
+}
+
+/* Checks that on a few chains, which are others in each ring. */
+static void assert_sample_is_current(const struct state *state, const struct ring *ring)
+{
+    for (uint32_t i = 0; i < SAMPLE_CHAINS && i < ring->partitions; i++) {
+        const uint32_t place = (uint32_t)((ring->epoch * SAMPLE_CHAINS + i) % ring->partitions);
+        const struct ring_chain_spec chain = ring_chain_of(state, place);
+        TORC_ASSERT(chain.flags == (ring->chain_flags[place] & ~RING_CHAIN_HOLDER));
+        TORC_ASSERT(
+            chain.length == ring->chain_length[place] && chain.joined == ring->joined[place]);
+        TORC_ASSERT(chain.begun == ring->chain_begun[place]);
+        TORC_ASSERT(memcmp(chain.replica, ring_chain(ring, place),
+                        ring_chain_places(ring, place) * sizeof *chain.replica) == 0);
+    }
+}
+
 struct ring *build_ring(struct membership *m, void *memory)
 {
     const struct state *state = &m->state;
@@ -92,6 +119,10 @@ struct ring *build_ring(struct membership *m, void *memory)
         .accounts = state->accounts};
     const uint16_t self = own_slot(m);
     const char *why = NULL;
+    const struct ring *before = m->control->current;
+    const bool follows = before != NULL && before->generation == history_generation(m) &&
+                         ring_keeps_places(&spec, before);
+    uint64_t changed[RING_PLACES_MAX / 64] = {0};
     TORC_ASSERT(state->claimed && state->epoch > m->ring.published);
     TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
     for (uint16_t i = 0; i < state->slots; i++) {
@@ -101,6 +132,9 @@ struct ring *build_ring(struct membership *m, void *memory)
     }
     m->ring.has_lost_writes = m->ring.has_held_copies = false;
     for (uint32_t p = 0; p < state->places; p++) {
+        if (follows && is_at_rest(&state->chain[p], before, p))
+            continue;
+        changed[p / 64] |= UINT64_C(1) << p % 64;
         m->ring.chain[p] = ring_chain_of(state, p);
         if (state_is_former(state, p, self)) {
             m->ring.chain[p].flags |= RING_CHAIN_HOLDER;
@@ -108,7 +142,8 @@ struct ring *build_ring(struct membership *m, void *memory)
         }
         m->ring.has_lost_writes |= state->chain[p].resumed.ahead != 0;
     }
-    struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
+    struct ring *ring = follows ? ring_build_changed(&spec, m->ring.chain, changed, before, memory)
+                                : ring_build_chains(&spec, m->ring.chain, memory, &why);
     TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
     ring->max_lag_ns = state_max_lag_ns(state);
     ring->read_lease_ns = state_read_lease_ns(state);
@@ -116,6 +151,7 @@ struct ring *build_ring(struct membership *m, void *memory)
     ring->had_read_leases = state->had_max_lag;
     ring->era = state->eras.lowest;
     ring->generation = history_generation(m);
+    assert_sample_is_current(state, ring);
     m->counters.rings_skipped += state->epoch - m->ring.published - 1;
     m->ring.published = state->epoch;
     return ring;

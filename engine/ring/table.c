@@ -256,3 +256,44 @@ struct ring *ring_build_chains(const struct ring_spec *spec, const struct ring_c
     *why = "a partition must be divided from an earlier one, whose range is wide enough";
     return NULL;
 }
+
+bool ring_keeps_places(const struct ring_spec *spec, const struct ring *before)
+{
+    const struct ring_shape shape = shape_of(spec);
+    if (shape.classes != before->classes)
+        return false;
+    for (uint16_t i = 0; i < shape.classes; i++)
+        if (shape.class[i].partitions != before->class[i].partitions ||
+            shape.class[i].divisions != before->class[i].divisions ||
+            shape.class[i].replicas != before->class[i].replicas)
+            return false;
+    return true;
+}
+
+struct ring *ring_build_changed(const struct ring_spec *spec, const struct ring_chain_spec *chain,
+    const uint64_t *changed, const struct ring *before, void *memory)
+{
+    const struct ring_shape shape = shape_of(spec);
+    const char *why = spec_fault(spec, &shape);
+    struct ring *ring = why == NULL ? begin(spec, &shape, memory, &why) : NULL;
+    if (ring == NULL)
+        return NULL;
+    /* All tables of the chains lie together in front of the members, but for owner and branch. */
+    const ptrdiff_t bytes = (uint8_t *)ring->member - (uint8_t *)ring->chain;
+    TORC_ASSERT(bytes == (uint8_t *)before->member - (uint8_t *)before->chain);
+    memcpy(ring->chain, before->chain, (size_t)bytes);
+    memcpy(ring->owner, before->owner, ring->partitions * sizeof *ring->owner);
+    for (const struct ring_class *row = ring->class; row < ring->class + ring->classes; row++)
+        for (uint32_t p = row->first + ring_roots(row); p < row->first + row->partitions; p++)
+            ring->branch[p].parent = before->branch[p].parent;
+
+    for (uint32_t first = 0; first < ring->partitions; first += 64) {
+        for (uint64_t rest = changed[first / 64]; rest != 0; rest &= rest - 1) {
+            const uint32_t place = first + (uint32_t)__builtin_ctzll(rest);
+            if (ring_chain_fault(spec, &chain[place], ring_class_of(ring, place)->replicas) != NULL)
+                return NULL;
+            ring_chain_set(ring, place, &chain[place]);
+        }
+    }
+    return ring_link_branches(ring) ? ring : NULL;
+}

@@ -49,6 +49,14 @@ void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_s
 /* Fills by_id from member. Returns false if two have one id. */
 bool ring_index_members(struct ring *ring);
 
+/* True if a ring of `spec` has the same classes, partitions and replicas as `before`. */
+bool ring_keeps_places(const struct ring_spec *spec, const struct ring *before);
+
+/* ring_build_chains for a ring that keeps its places. It checks and stores only the chains whose
+ * bit is set in `changed`, and copies the others from `before`. */
+struct ring *ring_build_changed(const struct ring_spec *spec, const struct ring_chain_spec *chain,
+    const uint64_t *changed, const struct ring *before, void *memory);
+
 /* ---- image.c ---- an outline is an image without its partitions, as a delta has it */
 
 enum ring_outline { RING_WITH_BUCKETS, RING_WITHOUT_BUCKETS };
