@@ -182,12 +182,19 @@ void raft_leader_flush(struct raft *r)
     leave_when_removed(r);
 }
 
+uint32_t raft_transfer_target(const struct raft *raft)
+{
+    return raft->transfer_to;
+}
+
 int raft_transfer(struct raft *r, uint32_t target)
 {
     if (r->role != RAFT_LEADER)
         return -TORC_EREFUSED;
-    if (target == r->config.id)
+    if (target == r->config.id) {
+        r->transfer_to = 0;
         return 0;
+    }
     if (target == 0)
         target = best_voter(r);
     if (!raft_is_voter(r, target))

@@ -105,7 +105,8 @@ enum raft_event_kind {
     RAFT_EVENT_PERSISTED,     /* token: that persist and all before it are durable */
     RAFT_EVENT_PROPOSE,       /* command: data, bytes */
     RAFT_EVENT_CHANGE,        /* member, role: wanted */
-    RAFT_EVENT_TRANSFER,      /* member: the next leader; 0: the voter with the longest log */
+    RAFT_EVENT_TRANSFER,      /* member: the next leader; 0: the voter with the longest log;
+                                 the leader itself: cancel the transfer */
     RAFT_EVENT_ROUND,         /* start a heartbeat round now */
     RAFT_EVENT_SNAPSHOT_MADE, /* index, data, bytes: of the state machine, by its owner */
     RAFT_EVENT_STORAGE_LOST,  /* a sync failed: this member is silent from now on, for good */
@@ -228,6 +229,8 @@ bool raft_awaits_generation(const struct raft *raft);
 /* True for a leader that has committed an entry of its term. Only then does it know all committed
  * entries (rule 6). */
 bool raft_may_lead(const struct raft *raft);
+/* The member to which this leader hands over, so that it refuses proposals; 0: there is none. */
+uint32_t raft_transfer_target(const struct raft *raft);
 
 /* Number of the newest heartbeat round that was started; rising for as long as this raft lives. */
 uint64_t raft_round(const struct raft *raft);

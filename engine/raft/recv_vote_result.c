@@ -13,9 +13,22 @@ static bool expected(const struct raft *r, const struct raft_message *message)
     return r->role == RAFT_CANDIDATE && result->asked_term == r->term && message->term == r->term;
 }
 
+/* A leader that hears nothing still sends heartbeats, and each one makes a pre-candidate follow it
+ * again. On a long path, that may happen before the answers of every attempt. So they still count
+ * for a member that doubts the leader. */
+static void resume_pre_vote(struct raft *r, const struct raft_vote_result *result)
+{
+    const bool is_support = result->pre && result->granted && result->asked_term == r->term + 1;
+    if (is_support && r->role == RAFT_FOLLOWER && raft_doubts_leader(r) && raft_may_campaign(r)) {
+        r->role = RAFT_PRE_CANDIDATE;
+        r->leader = 0;
+    }
+}
+
 void raft_recv_vote_result(struct raft *r, const struct raft_message *message)
 {
     struct raft_member *member = raft_member_find(r, message->peer);
+    resume_pre_vote(r, &message->vote_result);
     if (!expected(r, message)) {
         r->counters.drop_stale++;
         return;

@@ -421,6 +421,26 @@ static void an_early_election_needs_doubt_until_it_begins(void **unused)
     }
 }
 
+static void a_doubted_leaders_heartbeat_does_not_end_a_pre_vote(void **unused)
+{
+    (void)unused;
+    const struct raft_message support = {.peer = 3,
+        .type = RAFT_VOTE_RESULT,
+        .term = 2,
+        .vote_result = {.asked_term = 3, .pre = true, .granted = true}};
+    for (unsigned withdraws = 0; withdraws < 2; withdraws++) {
+        struct raft_sim *sim = with_an_entry();
+        raft_sim_event(sim, 1, (struct raft_event){.kind = RAFT_EVENT_DOUBT});
+        raft_sim_event(sim, 1, (struct raft_event){.kind = RAFT_EVENT_CAMPAIGN});
+        append(sim, 1, 2, 4, 2, 3, NULL);
+        if (withdraws)
+            raft_sim_event(sim, 1, (struct raft_event){.kind = RAFT_EVENT_TRUST});
+        raft_sim_inject(sim, 1, &support);
+        assert_int_equal(raft_role(sim->nodes[1].raft), withdraws ? RAFT_FOLLOWER : RAFT_CANDIDATE);
+        raft_sim_free(sim);
+    }
+}
+
 static void terms_of_another_generation_are_not_compared(void **unused)
 {
     (void)unused;
@@ -461,6 +481,7 @@ TEST_GROUP(raft_pitfall)
         cmocka_unit_test(a_round_counts_from_its_sending_not_from_its_answers),
         cmocka_unit_test(a_voter_whose_removal_is_not_committed_still_campaigns),
         cmocka_unit_test(an_early_election_needs_doubt_until_it_begins),
+        cmocka_unit_test(a_doubted_leaders_heartbeat_does_not_end_a_pre_vote),
         cmocka_unit_test(a_failed_sync_silences_for_good),
     };
     return GROUP_RUN(tests);
