@@ -68,7 +68,8 @@ cluster:                      # Give all nodes the same settings here. Those tha
   lease: 400ms                # If a member is silent for this long, its partitions continue without it. Default: ten heartbeats
                               # if you set heartbeat; otherwise 400ms, or 10ms with idle: poll.
   max_lag: auto               # Writes go on without a member that lags for this long, if enough copies remain. A time of up to a quarter
-                              # of the lease, "auto" (a fortieth, and at least 750us) or "off". Default: off. Needs level 5.
+                              # of the lease, "auto" (a fortieth, and at least 750us and four round trips)
+                              # or "off". Default: off. Needs level 5.
                               # `torc cluster max-lag` changes it without a restart.
   lag_copies: 2               # The copies that must remain for that. With 1, one server of a pair
                               # goes on alone after max_lag; see operating/pairs.md for the risks.

@@ -181,6 +181,13 @@ groups:
         annotations:
           summary: "a member is isolated"
           description: "torc status says why"
+      - alert: TorcMemberRelapsing
+        expr: max by (cluster) (torc_condition{job="torc",condition="member_relapsing"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a member lags again and again"
+          description: "torc status says why"
       - alert: TorcReplicasMissing
         expr: max by (cluster) (torc_condition{job="torc",condition="replicas_missing"} or on (cluster, instance) torc_partitions_short{job="torc"}) > 0
         for: 10m

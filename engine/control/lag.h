@@ -8,6 +8,8 @@
  *                                               +--> lag_election.c    another leader
  *
  * Every voter keeps the table, so that a new leader can act as soon as it is elected.
+ * lag_waits.c adds the findings of control itself, lag_trips.c measures round trips for
+ * `max_lag: auto`, and lag_share.c adds up how long each member has lagged.
  */
 #ifndef CONTROL_LAG_H
 #define CONTROL_LAG_H
@@ -56,6 +58,48 @@ struct lag_patience {
     uint64_t tried_ns;     /* when it last returned, or was excused */
 };
 
+/* This node's wait for a member's control thread (lag_waits.c). */
+struct lag_wait {
+    uint64_t since_ns;      /* or since the last change of the ring; 0: it does not wait */
+    uint64_t unanswered_ns; /* time without an answer, not counting this node's pauses */
+    bool is_asked;          /* since its last answer */
+    bool is_mute;           /* for max_lag, so this node accuses it */
+    bool owes_report;       /* a chain holds up calls until the leader has its report */
+};
+
+struct lag_waits {
+    uint64_t looked_ns, epoch; /* of the last step */
+    bool needs_command;        /* a chain holds up calls until the leader's next command */
+};
+
+/* The round trip from this voter to a member, across the member's restarts (lag_trips.c). */
+struct lag_trip {
+    uint32_t id;
+    uint32_t us;       /* the shortest of this half of the window and the one before */
+    uint32_t next_us;  /* the shortest of this half, */
+    uint8_t answers;   /* which has had at least so many answers */
+    bool is_sure;      /* `us` rests on enough answers */
+    uint64_t since_ns; /* when this half began */
+    uint64_t asked_ns; /* of the open question; 0: there is none */
+};
+
+/* How long and how often a member has lagged, in each of the last periods (lag_share.c). */
+#define LAG_SHARE_PERIODS 8u
+struct lag_share {
+    uint16_t ms[LAG_SHARE_PERIODS];
+    uint8_t lags[LAG_SHARE_PERIODS];
+    bool is_lagging;       /* at the last look */
+    uint8_t why;           /* enum wire_lag_why, of its last lag */
+    uint64_t relapsing_ns; /* since when it keeps relapsing; 0: it does not */
+};
+
+struct lag_shares {
+    uint64_t looked_ms, epoch;  /* of the last look */
+    unsigned period, period_ms; /* the present one, and how much of it has passed */
+    uint64_t one_copy_ms;       /* up to the last look */
+    bool has_one_copy;          /* since then */
+};
+
 /* One member. All but the first five fields are in use only with max_lag. */
 struct lag_row {
     struct silence lasting;   /* only the leader gets heartbeats */
@@ -64,6 +108,9 @@ struct lag_row {
     struct back_off relapses; /* lags, isolations and early crashes; it outlasts incarnations */
     bool is_counted; /* its present lag is among them, so what that leads to is no further one */
     uint64_t disk_grew_ns; /* when a heartbeat last had a longer sync than the one before */
+
+    struct lag_wait wait;
+    struct lag_share share;
 
     /* What the member has said in LAG frames, as this incarnation. */
     uint64_t incarnation;
@@ -107,11 +154,12 @@ struct lag_release {
 
 struct lag_election {
     uint64_t term;        /* the last one whose leader this node knew, */
-    uint32_t leader;      /* and that leader's id */
+    uint32_t leader;      /* and that leader's id, or that of the candidate that got its vote */
     bool has_deposed;     /* it was elected since its predecessor lagged */
     bool is_watching;     /* the leader is accused, so this voter asks it */
     bool doubts;          /* and gets no prompt answer */
     uint64_t doubted_ns;  /* when any voter last doubted it; 0: none has */
+    uint64_t ended_ns;    /* when this node saw a later term; 0: it has not */
     uint64_t campaign_ns; /* when this voter campaigns next; 0: it has no reason to */
 };
 
@@ -134,6 +182,10 @@ struct lag {
     uint64_t news_ns;        /* when the findings in a row last changed */
     struct lag_election election;
     struct lag_noise noise;
+
+    struct lag_trip *trip; /* [members_max] by slot */
+    struct lag_waits waits;
+    struct lag_shares shares;
 
     /* This node's reports. */
     struct lag_release release;
@@ -211,6 +263,39 @@ bool lag_has_adopted(const struct membership *m);
 /* Collects this node's findings, and sends the questions that are due. Returns when the next are.
  */
 uint64_t lag_step(struct membership *m);
+
+/* ---- lag_waits.c ---- */
+
+/* Decides whom this node waits for, and who of them is mute. Returns when to call it again. */
+uint64_t lag_waits_step(struct membership *m);
+/* Call instead while max_lag is off, or this node is not up. */
+void lag_waits_end(struct membership *m);
+/* When the member is to be asked because of such a wait; UINT64_MAX: there is none. */
+uint64_t lag_wait_question_ns(const struct membership *m, uint16_t slot);
+
+/* ---- lag_trips.c ---- */
+
+/* Call when a question leaves for that member, and when the answer to that question comes. */
+void lag_trip_begin(struct membership *m, uint32_t id);
+void lag_trip_end(struct membership *m, uint32_t id);
+/* The round trip to a member; 0: not known yet. */
+uint32_t lag_trip_us(const struct membership *m, uint16_t slot);
+/* Of the data nodes, and of the witnesses that a failover needs. */
+struct lag_longest_trip {
+    uint32_t us;
+    bool is_complete; /* all of them that are up have been measured */
+};
+struct lag_longest_trip lag_longest_trip(const struct membership *m);
+
+/* ---- lag_share.c ---- */
+
+void lag_share_step(struct membership *m);
+/* The share of the last two minutes in which the member has lagged. */
+unsigned lag_share_percent(const struct membership *m, uint16_t slot);
+/* True if it has begun to lag several times within them. */
+bool lag_is_frequent(const struct membership *m, uint16_t slot);
+/* The time in which some partition took writes with one copy, since this node started. */
+uint64_t lag_one_copy_ms(const struct membership *m);
 
 /* ---- lag_election.c ---- */
 

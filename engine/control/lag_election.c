@@ -9,7 +9,7 @@
  * This only starts an election early. Terms, votes and the new leader's wait for earlier leases are
  * the same as in any other.
  */
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define ANSWER_SHARE 8u /* of max_lag, for the answer of a leader that has lagged already */
 #define RETRY_LAGS   2u /* for an election, before the voters that have refused it try theirs */
@@ -35,18 +35,39 @@ static bool was_doubted(const struct membership *m)
     return doubted_ns != 0 && membership_now(m) - doubted_ns < m->consensus.config.election_min_ns;
 }
 
+/* Returns the id of the leader or, until the term has one, of the other member that got this one's
+ * vote; 0: there is neither. A candidate may fail just like a leader. */
+static uint32_t leader_or_candidate(struct membership *m)
+{
+    const uint32_t leader = consensus_leader_id(m);
+    if (leader != 0 || raft_term(m->consensus.raft) == m->lag.election.term)
+        return leader;
+    const uint16_t slot = voters_slot_of(m, raft_durable_vote(m->consensus.raft));
+    return slot != STATE_NO_SLOT && slot != own_slot(m) ? m->state.member[slot].id : 0;
+}
+
 /* Raft forgets the leader when it asks for pre-votes, so this file remembers it. */
 static void follow_leader(struct membership *m)
 {
     struct lag_election *election = &m->lag.election;
     const uint64_t term = raft_term(m->consensus.raft);
-    if (term == election->term || consensus_leader_id(m) == 0)
+    const uint32_t leader = leader_or_candidate(m);
+    note_since(m, &election->ended_ns, term != election->term && election->leader != 0);
+    if (leader == 0 || (term == election->term && leader == election->leader))
         return;
     const struct state_member *former = state_member(&m->state, election->leader);
     if (former != NULL && was_doubted(m))
         lag_note_lagged(m, former);
-    *election = (struct lag_election){
-        .term = term, .leader = consensus_leader_id(m), .has_deposed = was_doubted(m)};
+    *election =
+        (struct lag_election){.term = term, .leader = leader, .has_deposed = was_doubted(m)};
+}
+
+/* The time for the answer of an accused leader. A healthy one must be able to make it. */
+static uint64_t answer_ns(const struct membership *m, uint16_t slot)
+{
+    const uint64_t max_lag_ns = state_max_lag_ns(&m->state);
+    const uint64_t trip_ns = lag_trip_us(m, slot) * UINT64_C(1000);
+    return earlier(later_of(max_lag_ns / ANSWER_SHARE, trip_ns + trip_ns / 8), max_lag_ns);
 }
 
 /* Returns when the leader's answer is overdue; UINT64_MAX if this voter waits for none. */
@@ -69,7 +90,7 @@ static uint64_t watch_leader(struct membership *m)
         row->overdue_ns = m->lag.news_ns = membership_now(m); /* this step asks it */
     if (!election->is_watching || row->overdue_ns == 0)
         return UINT64_MAX;
-    return row->overdue_ns + state_max_lag_ns(&m->state) / ANSWER_SHARE;
+    return row->overdue_ns + answer_ns(m, slot);
 }
 
 /* Only voters that answer promptly count. If the whole network is slow, no other leader would be
@@ -102,12 +123,14 @@ static unsigned voters_ahead(const struct membership *m)
 }
 
 /* Returns when this voter campaigns next. A candidate may depose the leader and then lose, since
- * another log has grown meanwhile. The others must not wait for their election timeouts then. */
+ * another log has grown meanwhile. So may the target of a transfer that was cancelled. The others
+ * must not wait for their election timeouts then. */
 static uint64_t campaign(struct membership *m)
 {
     struct lag_election *election = &m->lag.election;
     const uint64_t now_ns = membership_now(m), max_lag_ns = state_max_lag_ns(&m->state);
-    const bool is_deposed = election->term != raft_term(m->consensus.raft) && was_doubted(m);
+    const bool is_deposed = election->ended_ns != 0 &&
+                            now_ns - election->ended_ns < m->consensus.config.election_min_ns;
     if (!is_deposed && !(election->doubts && majority_doubts(m))) {
         election->campaign_ns = 0;
         return UINT64_MAX;

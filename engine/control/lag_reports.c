@@ -101,6 +101,10 @@ uint32_t lag_own_disk_ms(const struct membership *m)
 
 static enum wire_lag_why measured(const struct membership *m, uint16_t slot)
 {
+    /* F15. Often only the leader can see this. If it lags itself, such a lone complaint would be
+     * taken for its own fault, and keep it from returning. */
+    if (m->lag.row[slot].wait.is_mute && !state_is_lagging(&m->state.member[own_slot(m)]))
+        return WIRE_LAG_LINK;
     uint32_t worst = LAG_UNKNOWN;
     for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const struct shared_worker *worker = &m->control->shared->worker[w];
@@ -206,6 +210,10 @@ void lag_receive(struct membership *m, const struct peer *peer, const struct wir
         row->prompt_ns = frame->echo_ns;
         row->overdue_ns = 0;
     }
+    if (frame->echo_ns != 0) {
+        row->wait.is_asked = row->wait.is_mute = false;
+        row->wait.unanswered_ns = 0;
+    }
     if (frame->asked_ns != 0) {
         update_own_row(m);
         if (!lag_gives_way(m))
@@ -223,7 +231,7 @@ static uint64_t question_due_ns(const struct membership *m, uint16_t slot)
         lag->row[own_slot(m)].findings.id[0] != 0 || lag->election.is_watching;
     /* Answers that overtake each other are all news, and each would cause further questions. */
     const uint64_t soonest_ns = row->asked_ns + max_lag_ns / QUESTIONS_PER_LAG;
-    uint64_t due_ns = UINT64_MAX;
+    uint64_t due_ns = lag_wait_question_ns(m, slot);
     if (row->asked_ns < lag->changed_ns && lag_is_voter(m, slot))
         return soonest_ns;
     if ((has_findings && lag_is_voter(m, slot)) ||
@@ -232,7 +240,7 @@ static uint64_t question_due_ns(const struct membership *m, uint16_t slot)
             return soonest_ns;
         /* The longer nothing changes, the rarer the questions become. */
         const uint64_t pause_ns = later_of(row->asked_ns - lag->news_ns, max_lag_ns) / 4;
-        due_ns = row->asked_ns + earlier(pause_ns, m->config.heartbeat_ns);
+        due_ns = earlier(due_ns, row->asked_ns + earlier(pause_ns, m->config.heartbeat_ns));
     }
     if (m->leader.leading && row->well_ns != 0)
         due_ns = earlier(due_ns, row->asked_ns + max_lag_ns);
@@ -256,6 +264,7 @@ static uint64_t ask_members(struct membership *m)
             if (peer != NULL)
                 send_own_row(m, peer, (struct wire_lag){.asked_ns = now_ns});
             row->asked_ns = now_ns;
+            row->wait.is_asked = row->wait.since_ns != 0;
             note_since(m, &row->overdue_ns, true);
         }
         wake_ns = earlier(wake_ns, question_due_ns(m, i));
@@ -266,15 +275,19 @@ static uint64_t ask_members(struct membership *m)
 
 uint64_t lag_step(struct membership *m)
 {
+    lag_share_step(m);
     if (state_max_lag_ns(&m->state) == 0 && m->lag.election.doubts &&
         m->consensus.phase == PHASE_RUNNING) {
         /* max_lag was just turned off, so no later answer of the leader would end this doubt. */
         m->lag.election = (struct lag_election){0};
         (void)consensus_event(m, &(struct raft_event){.kind = RAFT_EVENT_TRUST});
     }
-    if (!takes_part(m))
+    if (!takes_part(m)) {
+        lag_waits_end(m);
         return UINT64_MAX;
+    }
     const uint64_t release_ns = lag_release_step(m);
+    const uint64_t look_ns = lag_waits_step(m);
     update_own_row(m);
     for (struct lag_row *row = m->lag.row; row < m->lag.row + m->state.slots; row++)
         if (membership_now(m) - row->heard_ns > EXPIRY_HEARTBEATS * m->config.heartbeat_ns)
@@ -283,5 +296,5 @@ uint64_t lag_step(struct membership *m)
     const uint64_t wake_ns = earlier(release_ns, lag_election_step(m));
     if (m->lag.election.doubts != doubted)
         update_own_row(m);
-    return earlier(wake_ns, ask_members(m));
+    return earlier(earlier(wake_ns, look_ns), ask_members(m));
 }

@@ -15,6 +15,7 @@
 void lag_create(struct membership *m, struct arena *arena)
 {
     m->lag.row = ARENA_ARRAY(arena, struct lag_row, m->config.members_max);
+    m->lag.trip = ARENA_ARRAY(arena, struct lag_trip, m->config.members_max);
     m->lag.chain = ARENA_ARRAY(arena, struct lag_chain, m->state.places_max);
 }
 
@@ -247,6 +248,11 @@ static void follow_max_lag(struct membership *m)
     struct lag_noise *noise = &m->lag.noise;
     const unsigned before = m->lag.max_lag.doublings, now = m->state.max_lag.doublings;
     const bool had_fallen = noise->rises.ended_ns == noise->changed_ns;
+    /* False alarms under a value that was too short say nothing about the new one. */
+    if (m->state.max_lag.base_us > m->lag.max_lag.base_us) {
+        noise->id = 0;
+        noise->seen_ns = 0;
+    }
     m->lag.max_lag = m->state.max_lag;
     if (now == before)
         return;

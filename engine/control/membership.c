@@ -16,7 +16,7 @@
 #define DEFAULT_JOINS_MEMBER 16u
 
 #define STATUS_COMMON_BYTES (17664u + DIGESTS_STATUS_BYTES + 216u * RING_CLASSES_MAX)
-#define STATUS_MEMBER_BYTES 528u
+#define STATUS_MEMBER_BYTES 548u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
 {

@@ -17,6 +17,7 @@ engine_sources += files('files.c', 'report/policy_text.c')
 engine_sources += files('leader/holders.c', 'leader/revive.c', 'report/losses.c')
 engine_sources += files('lag_election.c', 'lag_reports.c', 'lag_table.c', 'leader/lagging.c', 'leader/max_lag.c',
   'report/lag_text.c')
+engine_sources += files('lag_share.c', 'lag_trips.c', 'lag_waits.c')
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/forming.c', 'peers/presence.c', 'peers/reach.c', 'peers/relay.c')
 engine_sources += files('lag_fence.c', 'leader/stuck.c')

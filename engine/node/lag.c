@@ -92,6 +92,49 @@ static void look_at_own_disk(struct worker *worker)
     }
 }
 
+/* ---- neighbours that lack the ring (F14) ---- */
+
+/* A chain that has changed goes on only when all its members have the new ring. A neighbour whose
+ * control thread hangs, or cannot hear the leader, never gets it, although its workers answer. */
+static void await_neighbours(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    for (uint32_t vnode = 0; vnode < chains->vnodes; vnode++) {
+        const struct chain *chain = &chains->chain[vnode];
+        if (worker->vnodes.vnode[vnode].use != VNODE_IN_CHAIN || chain->epoch <= worker->lag.epoch)
+            continue;
+        for (unsigned side = 0; side < 2; side++) {
+            if (chain->link[side] == CHAIN_NO_LINK)
+                continue;
+            struct worker_ring_wait *wait = &worker->lag.peer[chain->link[side]].ring;
+            if (wait->epoch == 0)
+                *wait = (struct worker_ring_wait){
+                    .had = chains->link[chain->link[side]].lease.peer_epoch,
+                    .since_ns = chains->now_ns};
+            wait->epoch = greater(wait->epoch, chain->epoch);
+            worker->links.needs_look = true;
+        }
+    }
+}
+
+/* Brings the wait up to date. True if the peer has adopted no ring for max_lag of it. */
+static bool lacks_ring(struct worker *worker, uint32_t number, uint64_t ran_ns)
+{
+    const struct link *link = &worker->vnodes.chains.link[number];
+    struct worker_ring_wait *wait = &worker->lag.peer[number].ring;
+    const uint64_t now_ns = worker->vnodes.chains.now_ns, has = link->lease.peer_epoch;
+    if (has >= wait->epoch) {
+        wait->epoch = wait->waited_ns = 0;
+        return false;
+    }
+    if (has > wait->had)
+        *wait = (struct worker_ring_wait){.epoch = wait->epoch, .had = has, .since_ns = now_ns};
+    wait->waited_ns = lesser(wait->waited_ns + ran_ns, now_ns - wait->since_ns);
+    const bool is_late = wait->waited_ns >= worker->ring->max_lag_ns + link->path_ns;
+    worker->links.needs_look |= !is_late;
+    return is_late;
+}
+
 /* ---- lag ---- */
 
 /* Brings a link's record up to date. `ran_ns` of the time since the last look count. */
@@ -117,6 +160,8 @@ static enum lag_verdict judge(struct worker *worker, uint32_t number, uint64_t r
             timing->peer_sync_us * UINT64_C(1000), own_sync_ns(worker), sync_tolerated_ns(worker));
     timing->peer_sync_us = LINK_NO_NEWS;
 
+    if (lacks_ring(worker, number, ran_ns))
+        return LAG_LINK;
     /* A search for the MTU also fails on a long path, so further checks have to confirm it. */
     if (peer->is_late || (worker->path[number].is_too_narrow && peer->checks > 2))
         return LAG_LINK;
@@ -139,7 +184,8 @@ static void look_at_link(struct worker *worker, uint32_t number, uint64_t ran_ns
     link->lease.is_suspect = lags || is_overdue;
     if (!lags)
         peer->kept_up_ns = peer->probe_ns = now_ns;
-    if (link->lease.is_suspect && now_ns >= peer->probe_ns) {
+    const bool is_ring_overdue = peer->ring.waited_ns > usual_ns; /* the answer names its ring */
+    if ((link->lease.is_suspect || is_ring_overdue) && now_ns >= peer->probe_ns) {
         peer->probe_ns = next_probe_ns(worker, peer->kept_up_ns);
         vnode_probe(&worker->vnodes, number);
     }
@@ -287,6 +333,11 @@ void worker_lag_follow_ring(struct worker *worker)
     }
     if (worker->ring->max_lag_ns == 0)
         worker->links.sync_us = 0;
+    /* After a new setting, the peers first wait out read leases of the former length. */
+    else if (worker->ring->read_lease_ns == worker->lag.read_lease_ns)
+        await_neighbours(worker);
+    worker->lag.epoch = worker->ring->epoch;
+    worker->lag.read_lease_ns = worker->ring->read_lease_ns;
     share_verdicts(worker);
 }
 

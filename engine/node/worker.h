@@ -54,8 +54,17 @@ struct worker_sampler {
     struct shared_sample *sample; /* [SHARED_SAMPLES] */
 };
 
+/* The wait for a neighbour to adopt the ring of a chain that has changed (lag.c). */
+struct worker_ring_wait {
+    uint64_t epoch;     /* that it needs; 0: it has it */
+    uint64_t had;       /* the epoch that it has named last, */
+    uint64_t since_ns;  /* and since when that is not enough */
+    uint64_t waited_ns; /* since then, without this worker's pauses */
+};
+
 /* How the peer of a link keeps up (lag.c). */
 struct worker_peer {
+    struct worker_ring_wait ring;
     uint64_t answered_ns; /* of the link's timing, at the last look */
     uint64_t waited_ns;   /* for the timed packet, without this worker's pauses */
     uint64_t kept_up_ns;  /* the last look at which it did not lag */
@@ -79,6 +88,8 @@ struct worker_lag {
     uint64_t retries;       /* of writes in progress, as counted at the last look */
     bool is_call_overdue;   /* there was a sign of that since the last look */
     bool has_news;          /* control lacks a verdict */
+
+    uint64_t epoch, read_lease_ns; /* of the ring before the one that is being adopted */
 };
 
 /* The read leases that the worker has granted (grants.c). */

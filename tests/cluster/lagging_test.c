@@ -276,7 +276,8 @@ static void a_member_stays_until_it_knows_its_chains(void **unused)
     assert_int_equal(state->chain[0].length, 3);
     assert_false(world_accuse(sick.world, second));
     sick_run(&sick, 40 * MS);
-    suspect(&sick, second); /* long before a lease has passed */
+    if (!lags(&sick, second))   /* by the accusations that its stall has caused */
+        suspect(&sick, second); /* long before a lease has passed */
     sick_end(&sick);
 }
 

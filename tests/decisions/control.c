@@ -90,6 +90,7 @@ void add_members(uint16_t total)
             .adopted = EPOCH,
             .heard_ns = START_NS,
             .prompt_ns = START_NS};
+        m->lag.trip[i] = (struct lag_trip){.id = ID(i), .us = 200, .next_us = 200, .is_sure = true};
         m->isolation.life[i].serves = true;
     }
 }
@@ -228,6 +229,18 @@ PLAYED(uint64_t, raft_term, const struct raft *raft)
     return around.term;
 }
 
+PLAYED(uint32_t, raft_durable_vote, const struct raft *raft)
+{
+    (void)raft;
+    return around.vote;
+}
+
+PLAYED(uint32_t, raft_transfer_target, const struct raft *raft)
+{
+    (void)raft;
+    return around.transfer_to;
+}
+
 PLAYED(uint32_t, raft_member_count, const struct raft *raft)
 {
     (void)raft;
@@ -250,6 +263,7 @@ PLAYED(struct peer *, peer_of, struct membership *node, const struct state_membe
     static struct peer peer;
     (void)node;
     peer.id = other->id;
+    peer.heard_ns = (around.silent & BIT(other->id - 1)) != 0 ? START_NS : membership_now(m);
     return (around.unknown_peers & BIT(other->id - 1)) != 0 ? NULL : &peer;
 }
 

@@ -19,9 +19,11 @@
 /* Raft, the network, and the other parts of the leader. */
 struct around {
     uint64_t term;
-    uint32_t leader; /* id; 0: not known */
-    uint32_t voters; /* a bit for each slot, and so on */
+    uint32_t leader;            /* id; 0: not known */
+    uint32_t vote, transfer_to; /* ids; 0: none */
+    uint32_t voters;            /* a bit for each slot, and so on */
     uint32_t unknown_peers, barred_joiners;
+    uint32_t silent; /* since the start */
     bool has_survey; /* of stale copies */
 
     /* What the node has done. */

@@ -30,6 +30,7 @@ static void a_voter_doubts_an_accused_leader_that_does_not_answer(void **unused)
     CASE(row[A].overdue_ns = START_NS, !doubts());
     CASE(accuse(C, A), doubts() && lag_election_step(m) == UINT64_MAX);
     THEN(row[A].overdue_ns = 0, !doubts());
+    CASE(accuse(C, A), m->lag.trip[A].us = 2000, !doubts() && doubts());
     CASE(accuse_of(C, A, WIRE_LAG_DISK), !doubts());
     CASE(accuse(C, A), isolate(C), !doubts());
     CASE(accuse(C, A), isolate(A), !doubts());
@@ -85,8 +86,14 @@ static void it_follows_a_candidate_that_has_deposed_the_leader_and_lost(void **u
     CASE(hear_doubt(C), begin_term(0), step(19 * MS), around.campaigns == 0);
     THEN(step(MS), around.campaigns == 1);
     THEN(step(400 * MS), around.campaigns == 1);
-    CASE(begin_term(0), step(20 * MS), around.campaigns == 0);
-    CASE(m->lag.election.leader = 0, begin_term(0), step(40 * MS), around.campaigns == 0);
+    CASE(begin_term(0), step(20 * MS), around.campaigns == 1); /* as after a cancelled transfer */
+    CASE(around.vote = ID(C), begin_term(0), step(20 * MS), around.campaigns == 0);
+    THEN(accuse(A, C), doubts());
+    THEN(around.leader = ID(A), step(0), m->lag.election.leader == ID(A));
+    CASE(around.vote = ID(B), begin_term(0), m->lag.election.leader == ID(A));
+    CASE(around.vote = ID(C), around.leader = 0, step(0), m->lag.election.leader == ID(A));
+    CASE(m->lag.election.leader = around.leader = 0, begin_term(0), step(40 * MS),
+        around.campaigns == 0);
 }
 
 static void only_a_leader_that_was_doubted_has_lagged(void **unused)

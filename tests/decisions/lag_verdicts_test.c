@@ -27,8 +27,10 @@ static void begin(void)
 
 static void answer(uint16_t peer, uint32_t sync_us)
 {
-    const struct wire_link_ack ack = {
-        .largest = rig.link[peer].next_number - 1, .credit = 64, .state = sync_us};
+    const struct wire_link_ack ack = {.frame.epoch = rig.link[peer].lease.peer_epoch,
+        .largest = rig.link[peer].next_number - 1,
+        .credit = 64,
+        .state = sync_us};
     link_acknowledged(&rig.link[peer], &ack, rig.chains->now_ns, rig.set->counters);
 }
 
@@ -173,6 +175,28 @@ static void silence_counts_from_the_first_unanswered_check(void **unused)
     CASE(rig.worker->ring = NULL, check(0) == 0);
 }
 
+/* B is this worker's only neighbour. */
+static void adopt_ring(uint64_t chain_epoch, uint64_t read_lease_ns)
+{
+    worker_lag_follow_ring(rig.worker);
+    rig.ring->epoch = EPOCH + 2;
+    rig.ring->read_lease_ns = read_lease_ns;
+    rig.chain->epoch = chain_epoch;
+    worker_lag_follow_ring(rig.worker);
+}
+
+static void a_neighbour_lags_while_it_lacks_the_ring_of_their_chain(void **unused)
+{
+    (void)unused;
+    CASE(adopt_ring(EPOCH + 2, 4 * MS), run(2) == 0 && run(5) == BIT(B) && verdict(B) != LAG_LINK);
+    THEN(run(2), verdict(B) == LAG_LINK);
+    THEN(rig.link[B].lease.peer_epoch = EPOCH + 1, run(7), verdict(B) == LAG_KEEPS_UP);
+    THEN(rig.link[B].lease.peer_epoch = EPOCH + 2, run(20) == 0);
+    CASE(adopt_ring(EPOCH + 2, 4 * MS), rig_pass(50 * MS), run(1), verdict(B) != LAG_LINK);
+    CASE(adopt_ring(EPOCH, 4 * MS), run(20) == 0);
+    CASE(adopt_ring(EPOCH + 2, 2 * MS), run(20) == 0);
+}
+
 TEST_GROUP(lag_verdicts)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +207,7 @@ TEST_GROUP(lag_verdicts)
         cmocka_unit_test(it_tells_its_peers_while_its_own_sync_is_overdue),
         cmocka_unit_test(a_verdict_ends_with_its_link_or_with_max_lag),
         cmocka_unit_test(silence_counts_from_the_first_unanswered_check),
+        cmocka_unit_test(a_neighbour_lags_while_it_lacks_the_ring_of_their_chain),
     };
     return GROUP_RUN(tests);
 }

@@ -57,12 +57,62 @@ static void the_setting_is_shown_as_it_is_typed(void **unused)
     CASE(is_shown_as(8000, "8ms") && is_shown_as(750, "750us"));
 }
 
+/* The member answers one question per second, each after so long. */
+static void measure(uint16_t slot, uint64_t trip_ms, unsigned seconds)
+{
+    while (seconds-- > 0) {
+        lag_trip_begin(m, ID(slot));
+        pass(trip_ms * MS);
+        lag_trip_end(m, ID(slot));
+        pass((1000 - trip_ms) * MS);
+    }
+}
+
+static void auto_is_at_least_four_round_trips(void **unused)
+{
+    (void)unused;
+    CASE(m->lag.trip[D].id = 0, measure(D, 20, 3), !max_lag_propose(m));
+    THEN(measure(D, 30, 1), proposes(80000, 0));
+    THEN(mark_down(D), proposes(80000, 0));
+    THEN(state->level = LEVEL_0_5, !max_lag_propose(m));
+    CASE(measure(D, 50, 25), !max_lag_propose(m));
+    THEN(measure(D, 50, 40), proposes(100000, 0));
+    THEN(state->max_lag.setting = 10000, !max_lag_propose(m));
+    CASE(mark_lagging(D), measure(D, 20, 100), !max_lag_propose(m));
+    CASE(isolate(D), measure(D, 20, 100), !max_lag_propose(m));
+    CASE(member[B].lease = 10, proposes(750, 0));
+}
+
+static void it_falls_only_if_all_paths_are_known_to_be_much_shorter(void **unused)
+{
+    (void)unused;
+    CASE(state->max_lag.base_us = 80000, m->lag.trip[D].us = 10000, !max_lag_propose(m));
+    THEN(measure(D, 7, 1), proposes(30000, 0));
+    THEN(m->lag.trip[E].id = 0, !max_lag_propose(m));
+    THEN(state->max_lag.setting = 80000,
+        max_lag_command(m, WIRE_MAX_LAG_AUTO).max_lag.base_us == 30000);
+}
+
+static void a_witness_counts_only_if_a_failover_needs_it(void **unused)
+{
+    (void)unused;
+    CASE(member[C].is_witness = true, m->lag.trip[C].us = 20000, proposes(80000, 0));
+    THEN(around.voters |= BIT(D) | BIT(E), !max_lag_propose(m));
+    THEN(member[D].is_witness = true, !max_lag_propose(m));
+    CASE(member[D].is_witness = true, m->lag.trip[D].us = 20000, !max_lag_propose(m));
+    CASE(around.voters |= BIT(D) | BIT(E), member[A].is_witness = true, m->lag.trip[B].us = 20000,
+        !max_lag_propose(m));
+}
+
 TEST_GROUP(max_lag)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_follows_the_setting_and_the_shortest_known_lease),
         cmocka_unit_test(it_doubles_with_noise_up_to_the_lease),
         cmocka_unit_test(the_setting_is_shown_as_it_is_typed),
+        cmocka_unit_test(auto_is_at_least_four_round_trips),
+        cmocka_unit_test(it_falls_only_if_all_paths_are_known_to_be_much_shorter),
+        cmocka_unit_test(a_witness_counts_only_if_a_failover_needs_it),
     };
     return GROUP_RUN(tests);
 }

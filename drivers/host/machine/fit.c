@@ -74,8 +74,9 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
 static uint64_t growth_since_0_5(const struct node_config *engine, const struct host_shape *shape)
 {
     const uint64_t doubts = (17u << 10) + UINT64_C(24) * engine->vnodes_max;
-    const uint64_t worker = 128 + 8 * links_of_worker(engine) + doubts;
-    return (27u << 10) + UINT64_C(1082) * engine->members_max + shape->workers * worker;
+    const uint64_t worker =
+        192 + 40 * links_of_worker(engine) + UINT64_C(4) * engine->members_max + doubts;
+    return (28u << 10) + UINT64_C(1520) * engine->members_max + shape->workers * worker;
 }
 
 static uint64_t growth_in_allowances(const struct host_config *config,

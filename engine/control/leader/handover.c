@@ -51,17 +51,35 @@ static bool is_due(const struct membership *m)
     return m->peers.reach.round - handover->chosen_round > (uint64_t)REACH_ROUNDS * factor;
 }
 
+static bool is_mute(const struct membership *m, uint16_t slot)
+{
+    return slot != STATE_NO_SLOT && m->lag.row[slot].wait.is_mute;
+}
+
 void handover_step(struct membership *m)
 {
     struct handover *handover = &m->leader.handover;
+    const uint32_t target = raft_transfer_target(m->consensus.raft);
+    /* F15. If only the link to the target is cut, another voter can still lead it. */
+    if (target != 0 && is_mute(m, voters_slot_of(m, target)))
+        handover_cancel(m);
     if (handover->successor == STATE_NO_SLOT || membership_now(m) < handover->again_ns ||
-        !is_due(m))
+        is_mute(m, handover->successor) || !is_due(m))
         return;
     struct raft_event event = {.kind = RAFT_EVENT_TRANSFER,
         .member = state_raft_id(m->state.member[handover->successor].disk)};
     TORC_ASSERT(event.member != m->consensus.id);
     if (consensus_event(m, &event) == 0)
         handover->again_ns = membership_now(m) + ATTEMPT_HEARTBEATS * m->config.heartbeat_ns;
+}
+
+void handover_cancel(struct membership *m)
+{
+    if (raft_transfer_target(m->consensus.raft) == 0)
+        return;
+    struct raft_event event = {.kind = RAFT_EVENT_TRANSFER, .member = m->consensus.id};
+    (void)consensus_event(m, &event);
+    m->leader.handover.again_ns = 0;
 }
 
 void handover_begin(struct membership *m)

@@ -14,6 +14,8 @@
 
 static bool propose(struct membership *m, uint16_t slot, enum wire_lag_why why)
 {
+    if (why != WIRE_LAG_NONE)
+        handover_cancel(m);
     return consensus_propose(m, &(struct command_lag){.head = command_head(COMMAND_LAG, 0),
                                     .id = m->state.member[slot].id,
                                     .why = why,
@@ -271,10 +273,22 @@ bool lagging_yields_to_joiner(const struct membership *m, uint32_t place, uint16
            !state_is_lagging(&state->member[state_joiner(state, place)]);
 }
 
+/* F17. Without replicas it would seem to keep up, so it stays isolated until its share falls. */
+static bool is_mostly_behind(const struct membership *m, uint16_t slot, uint64_t for_ns)
+{
+    const struct state_member *member = &m->state.member[slot];
+    const uint64_t since_ns = m->lag.row[slot].share.relapsing_ns;
+    if (since_ns == 0 || membership_now(m) - since_ns <= for_ns)
+        return false;
+    return state_is_isolated(member) ||
+           (state_is_lagging(member) && lag_share_percent(m, slot) > 50);
+}
+
 bool lagging_is_replaced(const struct membership *m, uint16_t slot)
 {
     unsigned others = 0;
-    if (!lag_has_lasted(m, slot, later_of(m->config.voter_away_ns, m->config.data_away_ns)))
+    const uint64_t away_ns = later_of(m->config.voter_away_ns, m->config.data_away_ns);
+    if (!lag_has_lasted(m, slot, away_ns) && !is_mostly_behind(m, slot, away_ns))
         return false;
     for (uint16_t i = 0; i < m->state.slots; i++)
         others += state_is_usable(&m->state.member[i]) && !state_is_lagging(&m->state.member[i]);

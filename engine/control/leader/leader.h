@@ -539,6 +539,8 @@ void view_update(struct membership *m);
 /* Call when this node becomes leader, and when it stops being one. */
 void handover_begin(struct membership *m);
 void handover_end(struct membership *m);
+/* Raft takes no command during a transfer, whose target may be the very member that has failed. */
+void handover_cancel(struct membership *m);
 /* True if an operator waits for this leader to go: it is stopping, or drained and empty. */
 bool handover_is_ordered(const struct membership *m);
 /* Call after each choice. */

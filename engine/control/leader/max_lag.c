@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The leader keeps the max_lag in force: it follows the setting and the members' leases, doubles
- * while lag is general, and falls again when the cluster is quiet (rule F8).
+ * The leader keeps the max_lag in force. It follows the setting, the members' leases and, with
+ * `auto`, the round trips (rule F16). It doubles while lag is general, and falls again when the
+ * cluster is quiet (rule F8).
  */
 #include "engine/control/leader/leader.h"
 
 #define AUTO_PER_LEASE 40u
 #define AUTO_US_MIN    750u
+#define AUTO_TRIPS     4u
+#define LOCAL_TRIP_US  500u /* less is mostly the time that the control threads take to wake */
 
 /* The same for every leader, also while an operator changes the lease node by node. */
 static uint32_t shortest_lease_us(const struct membership *m)
@@ -26,15 +29,38 @@ uint32_t max_lag_limit_us(const struct membership *m)
     return (uint32_t)earlier(later_of(us, WIRE_MAX_LAG_US_MIN), WIRE_MAX_LAG_US_MAX);
 }
 
+/* What `auto` means with that round trip: a multiple of its value on a local network. */
+static uint64_t auto_for_trip_us(uint64_t local_us, uint64_t trip_us)
+{
+    if (trip_us < LOCAL_TRIP_US)
+        return local_us;
+    return (AUTO_TRIPS * trip_us + local_us - 1) / local_us * local_us;
+}
+
+/* Each change gives all chains a new epoch, and another leader may have paths that are half as
+ * long. So the value falls only if it is more than twice the round trip would need. */
+static uint64_t auto_us(const struct membership *m)
+{
+    const uint64_t local_us = later_of(shortest_lease_us(m) / AUTO_PER_LEASE, AUTO_US_MIN);
+    if (m->state.level < LEVEL_0_6)
+        return local_us;
+    const struct max_lag now = m->state.max_lag;
+    const struct lag_longest_trip trip = lag_longest_trip(m);
+    const uint64_t needed_us = auto_for_trip_us(local_us, trip.us);
+    const bool is_far_too_long =
+        trip.is_complete && now.base_us > auto_for_trip_us(local_us, UINT64_C(2) * trip.us);
+    if (now.setting != WIRE_MAX_LAG_AUTO || is_far_too_long)
+        return needed_us;
+    return later_of(needed_us, now.base_us);
+}
+
 struct command_max_lag max_lag_command(const struct membership *m, uint32_t setting)
 {
     struct command_max_lag command = {
         .head = command_head(COMMAND_MAX_LAG, 0), .max_lag.setting = setting};
     if (setting <= WIRE_MAX_LAG_OFF)
         return command;
-    const uint64_t wanted_us = setting == WIRE_MAX_LAG_AUTO
-                                   ? later_of(shortest_lease_us(m) / AUTO_PER_LEASE, AUTO_US_MIN)
-                                   : setting;
+    const uint64_t wanted_us = setting == WIRE_MAX_LAG_AUTO ? auto_us(m) : setting;
     command.max_lag.base_us = (uint32_t)earlier(wanted_us, max_lag_limit_us(m));
     return command;
 }

@@ -114,7 +114,8 @@ static bool is_reluctant(const struct membership *m, uint16_t slot)
                             (member->id != own_id(m) || state_replicas_of(&m->state, slot) == 0);
     const bool was_unfit = state_is_isolated(member) && member->why != COMMAND_WHY_DATA;
     return is_drained || was_unfit || m->isolation.view.member[slot].is_unfit ||
-           lag_disk_stays_slow(m, slot) || state_is_lagging(member);
+           lag_disk_stays_slow(m, slot) || state_is_lagging(member) ||
+           m->lag.row[slot].wait.is_mute;
 }
 
 /* Workers notice a dead link only by using it. A row shows it earlier, so a member that the last

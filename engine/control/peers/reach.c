@@ -104,6 +104,7 @@ static void ask(struct membership *m, struct peer *peer)
     if (peer->questions.round + 1 < m->peers.reach.round)
         presence_ask(m, peer);
     (void)packet_send(m, peer, WIRE_FRAME_REACH, &question, sizeof question);
+    lag_trip_begin(m, peer->id);
     if (raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
         send_row(m, peer);
 }
@@ -164,5 +165,7 @@ void reach_receive(struct membership *m, struct peer *peer, const struct wire_re
         memcpy(&row->members, frame->row, sizeof frame->row);
     } else if (frame->round <= m->peers.reach.round) {
         note_answer(&peer->questions, frame->round);
+        if (frame->round == m->peers.reach.round)
+            lag_trip_end(m, peer->id);
     }
 }

@@ -91,6 +91,8 @@ enum condition_source {
     X(member_down, WARNING, FIGURES, 0, 60, "a member is down",                                    \
         "read its log, and start it again or remove it")                                           \
     X(member_isolated, WARNING, CLUSTER, 0, 60, "a member is isolated", "torc status says why")    \
+    X(member_relapsing, WARNING, CLUSTER, 0, 60, "a member lags again and again",                  \
+        "torc status says why")                                                                    \
     X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
         "partitions have fewer replicas than configured",                                          \
         "the list of partitions in torc status shows why")                                         \

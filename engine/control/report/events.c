@@ -53,6 +53,7 @@ struct seen_member {
     enum seen_state lasting; /* the last one other than SEEN_LAGGING; since_ms is about it */
     uint64_t incarnation;
     bool has_restarted; /* it last came up as a new process */
+    bool is_hushed;     /* it lags so often that the log leaves that out */
     uint64_t since_ms;  /* time of day; 0: before this node came up */
     char name[COMMAND_NAME];
 };
@@ -222,6 +223,21 @@ static const char *change_text(
                                           : "is up: an operator lets it take replicas";
 }
 
+/* F17. On a busy machine, each member would fill the log with thousands of short lags a day. */
+static void log_lag(struct membership *m, uint16_t slot, enum seen_state state)
+{
+    struct seen_member *seen = &m->events->member[slot];
+    if (state == SEEN_LAGGING)
+        seen->is_hushed &= lag_is_frequent(m, slot);
+    if (seen->is_hushed)
+        return;
+    seen->is_hushed = state == SEEN_UP && lag_is_frequent(m, slot);
+    log_event(m, ABOUT_LAG, "member %u (%s) %s (epoch %lu)%s", seen->id, seen->name,
+        change_text(seen, state, &m->state.member[slot]), m->state.epoch,
+        seen->is_hushed ? "; while it lags this often, only torc status counts its short lags"
+                        : "");
+}
+
 /* Notes that the member in a slot is now in that state. */
 static void see_member(struct membership *m, uint16_t slot, enum seen_state state)
 {
@@ -238,8 +254,11 @@ static void see_member(struct membership *m, uint16_t slot, enum seen_state stat
     if (events->is_current) {
         const bool is_lag =
             state == SEEN_LAGGING || (seen->state == SEEN_LAGGING && state == SEEN_UP);
-        log_event(m, is_lag ? ABOUT_LAG : ABOUT_MEMBERS, "member %u (%s) %s (epoch %lu)", seen->id,
-            seen->name, change_text(seen, state, member), m->state.epoch);
+        if (is_lag && seen->incarnation == member->incarnation)
+            log_lag(m, slot, state);
+        else
+            log_event(m, ABOUT_MEMBERS, "member %u (%s) %s (epoch %lu)", seen->id, seen->name,
+                change_text(seen, state, member), m->state.epoch);
         if (lasting != seen->lasting || seen->incarnation != member->incarnation)
             seen->since_ms = clocks_own_ms(m);
     }

@@ -2,7 +2,9 @@
  *
  * What operators read about max_lag, and about members that lag. A short lag is part of normal
  * operation. One that lasts for data_away becomes a condition, and counts as a missing replica.
+ * Many short ones of the same member become a condition, too.
  */
+#include "engine/control/leader/leader.h"
 #include "engine/control/report/report.h"
 
 #define NS_PER_MS 1000000u
@@ -22,14 +24,24 @@ const char *lag_event_text(const struct state_member *member)
     return reasons[member->lag].event;
 }
 
+/* The longest lag that is no condition by itself. A member that keeps relapsing has one already,
+ * and each of its long probations would make further ones come and go. */
+static uint64_t brief_ns(const struct membership *m, uint16_t slot)
+{
+    const struct lag_row *row = &m->lag.row[slot];
+    if (row->share.relapsing_ns == 0)
+        return m->config.data_away_ns;
+    return m->config.data_away_ns + lag_probation_ns(m) * back_off_factor(&row->relapses);
+}
+
 bool lag_is_brief(const struct membership *m, uint32_t place)
 {
     const struct state *state = &m->state;
     if (state_chain_lag(state, place) == RING_LAG_NONE ||
         state->chain[place].length + 1 < state_class_of(state, place)->replicas)
         return false;
-    return membership_now(m) - m->lag.row[state_joiner(state, place)].left_ns <=
-           m->config.data_away_ns;
+    const uint16_t joiner = state_joiner(state, place);
+    return membership_now(m) - m->lag.row[joiner].left_ns <= brief_ns(m, joiner);
 }
 
 void lag_tell(const struct membership *m, struct text *text)
@@ -40,6 +52,7 @@ void lag_tell(const struct membership *m, struct text *text)
     text_add_line(text, "cluster.max_lag_doublings ", m->state.max_lag.doublings);
     text_add_line(text, "live.lags ", lag->lags);
     text_add_line(text, "live.lagging_ms ", (lag->short_ns + open_ns) / NS_PER_MS);
+    text_add_line(text, "live.one_copy_ms ", lag_one_copy_ms(m));
 }
 
 void lag_tell_member(const struct membership *m, struct text *text, uint16_t slot)
@@ -48,6 +61,18 @@ void lag_tell_member(const struct membership *m, struct text *text, uint16_t slo
     if (state_is_lagging(member))
         text_format(text, " lagging=%s lagging_ms=%lu", reasons[member->lag].name,
             (membership_now(m) - m->lag.row[slot].lagging_ns) / NS_PER_MS);
+    if (lag_share_percent(m, slot) > 0)
+        text_add_field(text, " lagging_percent=", lag_share_percent(m, slot));
+}
+
+static void report_relapses(struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    char fact[HEALTH_FACT_BYTES];
+    text_print(fact, sizeof fact,
+        "member %u (%s) lags again and again, so writes often lack its copy: %s", member->id,
+        member->name, reasons[m->lag.row[slot].share.why].remedy);
+    health_report(&m->control->facts, CONDITION(member_relapsing), fact);
 }
 
 void lag_diagnose(struct membership *m)
@@ -55,7 +80,9 @@ void lag_diagnose(struct membership *m)
     char fact[HEALTH_FACT_BYTES];
     for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (!state_is_lagging(member) || !lag_has_lasted(m, i, m->config.data_away_ns))
+        if (m->lag.row[i].share.relapsing_ns != 0 && member->state == STATE_UP)
+            report_relapses(m, i);
+        if (!state_is_lagging(member) || !lag_has_lasted(m, i, brief_ns(m, i)))
             continue;
         text_print(fact, sizeof fact, "member %u (%s) %s, so writes go on without it: %s",
             member->id, member->name, reasons[member->lag].event, reasons[member->lag].remedy);

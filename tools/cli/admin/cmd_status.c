@@ -198,7 +198,7 @@ const struct cli_verb cli_verbs_status[] = {
                 "(the disk is slow, but the member cannot be isolated), clock_ahead_ms or "
                 "clock_behind_ms (how far its clock is from the others', if more than 100), "
                 "lagging (why writes go on without it: link, disk or disk_full), lagging_ms (for "
-                "how long), "
+                "how long), lagging_percent (of the last two minutes), "
                 "lacks_service (of some bucket, so that it gets no partitions of that bucket), "
                 "excluded (why it is down although it runs: unsigned, other_key, older_release, "
                 "other_revision, other_address, other_history, members_max, not_witness or "

@@ -179,6 +179,8 @@ static const struct cli_item lag_reasons[] = {
     {0},
 };
 
+#define LAGGING_PERCENT_SHOWN 10
+
 static void print_lagging(const json_t *member)
 {
     char time[32];
@@ -186,6 +188,9 @@ static void print_lagging(const json_t *member)
         printf("%6s  lagging for %s, since %s\n", "",
             status_time(status_number(member, "lagging_ms") + 1, time),
             status_explain(lag_reasons, status_text(member, "lagging")));
+    if (status_number(member, "lagging_percent") >= LAGGING_PERCENT_SHOWN)
+        printf("%6s  has lagged for %lld %% of the last two minutes\n", "",
+            status_number(member, "lagging_percent"));
 }
 
 static void print_max_lag(const json_t *json)
@@ -202,6 +207,14 @@ static void print_max_lag(const json_t *json)
         printf("; they went on without one %lld time%s, for %s in all", lags, lags == 1 ? "" : "s",
             status_time(status_number(json, "live.lagging_ms") + 1, time));
     putchar('\n');
+    if (status_number(json, "cluster.lag_copies") != 1)
+        return;
+    const long long ms = status_number(json, "live.one_copy_ms");
+    if (ms > 0)
+        printf(
+            "lag_copies 1: writes have had a single copy for %s in all\n", status_time(ms, time));
+    else
+        puts("lag_copies 1: writes have not had a single copy so far");
 }
 
 static void print_clock(const json_t *member)

@@ -334,6 +334,10 @@ static void write_lag(FILE *out, json_t *status)
         "Time in which some partitions had one copy less, since a member lagged.");
     fprintf(out, "torc_lagging_seconds_total %.3f\n",
         (double)facts_number(status, "live.lagging_ms") / 1e3);
+    head(out, "torc_one_copy_seconds_total", "counter",
+        "Time in which some partitions took writes with only one of their replicas.");
+    fprintf(out, "torc_one_copy_seconds_total %.3f\n",
+        (double)facts_number(status, "live.one_copy_ms") / 1e3);
     head(out, "torc_member_lagging_seconds", "gauge",
         "For each member that lags: how long it has, and why.");
     json_object_foreach(status, name, value)
