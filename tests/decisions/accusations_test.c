@@ -60,6 +60,16 @@ static void one_that_accuses_several_needs_a_second_accuser(void **unused)
     THEN(accuse(D, STRANGER + 2), row[D].findings.doubted = ID(A), left_behind() == C);
 }
 
+static void so_does_one_that_has_lost_its_link_to_a_lagging_member(void **unused)
+{
+    (void)unused;
+    CASE(leave_c_behind(), accuse(A, C), accuse(A, B), left_behind() == B);
+    THEN(accuse(C, A), left_behind() == NOBODY);
+    THEN(accuse(C, B), left_behind() == B);
+    CASE(mark_lagging(C), accuse(A, C), accuse(C, A), left_behind() == C);
+    CASE(accuse(D, B), accuse(E, D), left_behind() == B);
+}
+
 static void the_gravest_credible_reason_counts(void **unused)
 {
     (void)unused;
@@ -238,6 +248,7 @@ TEST_GROUP(accusations)
         cmocka_unit_test(only_a_healthy_accuser_is_believed),
         cmocka_unit_test(the_accused_must_be_up_and_know_its_chains),
         cmocka_unit_test(one_that_accuses_several_needs_a_second_accuser),
+        cmocka_unit_test(so_does_one_that_has_lost_its_link_to_a_lagging_member),
         cmocka_unit_test(the_gravest_credible_reason_counts),
         cmocka_unit_test(a_member_stays_if_it_accuses_one_with_more_accusers),
         cmocka_unit_test(a_leader_that_stops_gives_way_for_a_moment),

@@ -115,6 +115,19 @@ static unsigned count_accused(const struct membership *m, uint16_t by)
     return count;
 }
 
+/* True if a lagging member has trouble with the accuser, but not with the accused. The accuser may
+ * then be losing one link after the other, and must not end up alone in its chains. */
+static bool is_disputed(const struct membership *m, uint16_t by, uint16_t accused)
+{
+    const struct state_member *member = m->state.member;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (i != accused && state_is_lagging(&member[i]) &&
+            lag_accusation(m, i, member[by].id) == WIRE_LAG_LINK &&
+            lag_accusation(m, i, member[accused].id) == WIRE_LAG_NONE)
+            return true;
+    return false;
+}
+
 /* Fills in charge[slots]. Returns true if there are accusers, but no credible one. */
 static bool collect_charges(const struct membership *m, struct charge *charge)
 {
@@ -134,7 +147,8 @@ static bool collect_charges(const struct membership *m, struct charge *charge)
             const bool credible = is_credible(m, by, slot);
             charge[slot].accusers++;
             charge[slot].credible += credible;
-            charge[slot].is_singled_out |= credible && count_accused(m, by) <= 1;
+            charge[slot].is_singled_out |=
+                credible && count_accused(m, by) <= 1 && !is_disputed(m, by, slot);
             if (credible && findings->why[i] > charge[slot].why)
                 charge[slot].why = findings->why[i];
         }

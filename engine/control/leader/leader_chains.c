@@ -263,10 +263,26 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .chain = m->plan.chain + class->first};
 }
 
+/* F11. Such a move waits, and must not use up the limits on transfers meanwhile. */
+static bool moves_to_lagging_member(const struct membership *m, uint32_t place)
+{
+    const struct state *state = &m->state;
+    const struct plan_chain *target = &m->plan.target[place];
+    if (state->chain[place].joined != 0 ||
+        state->chain[place].length != state_class_of(state, place)->replicas)
+        return false;
+    for (unsigned i = 0; i < target->length; i++)
+        if (state_lag_bars_join(state, place, target->member[i]) &&
+            state_position(state, place, target->member[i]) < 0)
+            return true;
+    return false;
+}
+
 bool leader_holds_chain(const struct membership *m, uint32_t place)
 {
     return state_halted(&m->state, place) || state_is_halving(&m->state, place) ||
-           digests_hold(m, place) || lagging_holds_chain(m, place) || holders_go_first(m, place);
+           digests_hold(m, place) || lagging_holds_chain(m, place) || holders_go_first(m, place) ||
+           moves_to_lagging_member(m, place);
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)

@@ -201,6 +201,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_AHEAD;
     if (isolated_bars_join(m, transfer->place, to))
         return TRANSFER_NO_ANSWER;
+    if (state_lag_bars_join(&m->state, transfer->place, to))
+        return TRANSFER_LAGGING;
     if (queue->stops)
         return TRANSFER_STOPPING;
     if (queue->lacks_report)
