@@ -101,6 +101,14 @@ static bool members_may_change(const struct run *run)
     return run->planner != NULL;
 }
 
+bool progress_depends_on(const struct progress_check *check, unsigned id)
+{
+    const struct state *state = fate_state(check->run->fate);
+    const uint16_t slot = state_slot(state, id);
+    return state_lag_copies(state) == 1 && slot != STATE_NO_SLOT &&
+           state_last_of(state, slot, NULL, 0) > 0;
+}
+
 bool progress_tolerates(const struct progress_check *check, struct fault fault)
 {
     const struct run *run = check->run;
@@ -262,6 +270,9 @@ void progress_follow(struct progress_check *check)
     const uint64_t answers = check->probe[OLD].answers + check->probe[FRESH].answers;
     HAPPENED(timed_call, check->due_ns != NEVER ? answers - check->answers : 0);
     check->answers = answers;
+    if (now_ns < check->faults_ns && check->fault.kind != FAULT_OF_LINK &&
+        progress_depends_on(check, check->fault.node))
+        end_due(check);
     if (check->due_ns == NEVER && now_ns >= check->faults_ns && serves_without(check->run, 0))
         begin_due(check, PROBE_WRITES);
     for (unsigned i = 0; i < PROBES; i++)

@@ -40,6 +40,9 @@ void progress_check_destroy(struct progress_check *check);
 
 /* True if progress is due, and the fault would leave enough voters and replicas. */
 bool progress_tolerates(const struct progress_check *check, struct fault fault);
+/* With lag_copies: 1, a hiccup of one node just before the fault of another may leave a chain to
+ * the faulty one. True if the node has such a chain. */
+bool progress_depends_on(const struct progress_check *check, unsigned id);
 /* True if progress has been due for so long, without a fault. */
 bool progress_has_rested(const struct progress_check *check, uint64_t ns);
 /* True while a call that must be answered is slow. No fault may begin or end then. */

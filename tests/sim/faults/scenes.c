@@ -173,6 +173,8 @@ static void play_one_copy(struct run *run, struct prng *prng)
     }
     HAPPENED(one_copy, 1);
     world_run(run->world, plan->length_ns / 2); /* in a run of a minute, beyond voter_away */
+    if (plan->kind == PLAN_PAIR && progress_depends_on(run->progress, down))
+        return;
     if (plan->kind == PLAN_PAIR && has_one_class(run))
         progress_demand(run->progress, PROBE_WRITES);
     else if (plan->world.nodes == 3)
