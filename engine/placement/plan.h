@@ -21,6 +21,10 @@
  *   6. in chains of three, two members behind the same head are second about equally often, so
  *      that the heads of a lost member spread.
  *
+ * With many partitions, either function takes longer than control may be busy. So each can also
+ * run in slices: `begin` puts the job into the scratch memory, and each `continue` works on it
+ * until a budget is used up. The result does not depend on the budgets.
+ *
  * Everything here is a pure function of its arguments: no clock, no random source, no allocation.
  * Members are named by their index. Context: control, or any thread of a tool.
  */
@@ -76,7 +80,7 @@ struct plan_report {
     bool is_first_layout; /* the target is that of ring_chains, and was not evened out */
 };
 
-/* Bytes of scratch memory for the calls below, 64-byte aligned; about 40 a partition. */
+/* Bytes of scratch memory for the calls below, 64-byte aligned. */
 size_t plan_scratch_bytes(uint32_t partitions, uint16_t members);
 
 /*
@@ -90,6 +94,19 @@ size_t plan_scratch_bytes(uint32_t partitions, uint16_t members);
  */
 void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *target,
     struct plan_report *report);
+
+/*
+ * The work that a slice may still do, in units of roughly 100 instructions. A simple pass over all
+ * partitions is never interrupted, so a slice may exceed its budget by about one unit per
+ * partition.
+ */
+typedef int64_t plan_budget;
+#define PLAN_UNLIMITED INT64_MAX
+
+/* plan_target in slices. The arrays of `in` must not change until `continue` has returned true.
+ * Only then are the target and the report complete. */
+void plan_target_begin(const struct plan_input *in, void *scratch, struct plan_chain *target);
+bool plan_target_continue(void *scratch, plan_budget *budget, struct plan_report *report);
 
 /* Returns how many members of the target, from its head on, are full members already and in this
  * order.  */
@@ -117,6 +134,10 @@ struct plan_limits {
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
      * of one whose full members are gone, count against none of these limits. */
     bool (*is_held)(void *context, uint32_t partition);
+    /* A member that has kept a copy needs only what has changed. It returns to a chain that lacks a
+     * replica whatever the other limits are, while the cluster has fewer joiners than `returns`. */
+    uint32_t returns;
+    bool (*has_copy)(void *context, uint32_t partition, uint16_t member);
     void *context;
 };
 
@@ -151,5 +172,16 @@ struct plan_progress {
 uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
     const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t steps_max,
     struct plan_progress *progress);
+
+struct plan_steps {
+    const struct plan_step *step; /* in the scratch memory */
+    uint32_t count;
+    struct plan_progress progress;
+};
+
+/* plan_next in slices, under the same conditions. */
+void plan_next_begin(const struct plan_input *in, const struct plan_chain *target,
+    const struct plan_limits *limits, void *scratch, uint32_t steps_max);
+bool plan_next_continue(void *scratch, plan_budget *budget, struct plan_steps *steps);
 
 #endif

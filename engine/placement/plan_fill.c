@@ -22,8 +22,7 @@ void plan_needy(struct plan_work *work)
 }
 
 /* Returns the index in `needy` of a member for position `out` (-1: a free one), or needy_count. */
-static uint16_t fill_pick(
-    const struct plan_work *work, uint32_t partition, int out, uint32_t tails_below)
+static uint16_t fill_pick(struct plan_work *work, uint32_t partition, int out, uint32_t tails_below)
 {
     const struct plan_row *row = &work->row[partition];
     uint16_t best = work->needy_count;
@@ -31,6 +30,7 @@ static uint16_t fill_pick(
     uint32_t seen = 0;
     uint16_t at = work->cursor;
     for (uint16_t i = 0; i < work->needy_count && seen < FILL_LOOK; i++) {
+        work->budget--;
         uint16_t index = at;
         uint16_t member = work->needy[index];
         at = at + 1u < work->needy_count ? at + 1u : 0;
@@ -64,18 +64,20 @@ static void fill_take(struct plan_work *work, uint32_t partition, uint16_t index
         work->cursor = 0;
 }
 
-/* Fills free positions, in the shortest rows first, in case capacity runs out. */
-static void fill_free(struct plan_work *work)
+/* The shortest rows are filled in the first pass, in case capacity runs out. */
+static void fill_row_free(struct plan_work *work, uint32_t partition)
 {
-    for (uint16_t length = 0; length < work->replicas; length++) {
-        for (uint32_t i = 0; i < work->partitions && work->needy_count > 0; i++) {
-            if (work->row[i].length > length)
-                continue;
-            uint16_t index = fill_pick(work, i, -1, UINT32_MAX);
-            if (index < work->needy_count)
-                fill_take(work, i, index);
-        }
-    }
+    if (work->row[partition].length > work->at.pass)
+        return;
+    uint16_t index = fill_pick(work, partition, -1, UINT32_MAX);
+    if (index < work->needy_count)
+        fill_take(work, partition, index);
+}
+
+bool plan_fill_free(struct plan_work *work)
+{
+    return work->needy_count == 0 ||
+           (plan_pass(work, 1, fill_row_free) && work->at.pass == work->replicas);
 }
 
 /* True if the roles that this pass cares for stay even when the member at `position` leaves. */
@@ -94,8 +96,9 @@ static bool fill_suits(
            (row->length == 1 || work->tally[row->member[1]].natural[PLAN_HEAD] < work->even[1]);
 }
 
-static void fill_row_exchange(struct plan_work *work, uint32_t partition, int pass)
+static void fill_row_exchange(struct plan_work *work, uint32_t partition)
 {
+    const int pass = (int)work->at.pass;
     struct plan_row *row = &work->row[partition];
     uint32_t tails_below = pass == FILL_HEADS_AND_TAILS ? work->even[1] : UINT32_MAX;
     for (int position = row->length - 1; position >= 0 && work->needy_count > 0; position--) {
@@ -110,12 +113,8 @@ static void fill_row_exchange(struct plan_work *work, uint32_t partition, int pa
     }
 }
 
-void plan_fill(struct plan_work *work)
+bool plan_fill_exchange(struct plan_work *work)
 {
-    plan_needy(work);
-    fill_free(work);
-    for (int pass = 0; pass < FILL_PASSES; pass++) {
-        for (uint32_t i = 0; i < work->partitions && work->needy_count > 0; i++)
-            fill_row_exchange(work, i, pass);
-    }
+    return work->needy_count == 0 ||
+           (plan_pass(work, 1, fill_row_exchange) && work->at.pass == FILL_PASSES);
 }

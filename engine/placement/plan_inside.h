@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A target while it is computed. plan.c calls these steps:
+ * A target while it is computed. plan.c goes through these phases:
  *
  *   rows from the chains as they are       plan_rows.c
  *   each member's quota of replicas        plan_quota.c
@@ -9,6 +9,9 @@
  *   heads and tails                        plan_roles.c
  *   second members                         plan_seconds.c
  *   the target chains, in order            plan.c
+ *
+ * A phase is a function that does a short piece of work, and returns true once all is done. Until
+ * then it is called again, perhaps in the next slice, so it keeps its position in the plan_work.
  */
 #ifndef PLACEMENT_PLAN_INSIDE_H
 #define PLACEMENT_PLAN_INSIDE_H
@@ -59,20 +62,88 @@ struct plan_pool {
 
 #define PLAN_SHARE 2520u /* divisible by all lengths of a chain, 1..10 */
 
+/* Where a path may end. */
+enum path_end {
+    PATH_ANY,  /* at a free position, or at a member with too many */
+    PATH_FREE, /* at a free position */
+    PATH_BACK, /* without further moves, at `back` or a member whose quota can go to it */
+};
+
+/* The search of plan_path.c. */
+struct path {
+    struct plan_work *work;
+    enum path_end ends;
+    uint16_t back;  /* PATH_BACK: has one replica more than its quota */
+    uint32_t rows;  /* looked at, in all searches */
+    uint16_t *near; /* members as far as the search is */
+    uint16_t *far;  /* and a replica further */
+    uint32_t near_count;
+    uint32_t far_count;
+    uint32_t cost; /* of `near` */
+    uint16_t end;  /* the last member of the path, RING_NO_MEMBER if none was found */
+    uint32_t free; /* partition where `end` takes a free position; or Q: it has too many */
+    bool is_searching;
+    uint32_t next_taker, next_row; /* where the search continues: in `near`, and in the rows */
+    uint16_t out;                  /* PATH_BACK: the joining member that `back` has replaced */
+    uint32_t moved;                /* PATH_BACK: replicas that still move */
+};
+
+/* The search of plan_mincost.c. */
+struct mincost {
+    struct plan_work *work;
+    struct plan_way *partition; /* [partitions] */
+    struct plan_way *member;    /* [members] */
+    struct plan_way spare;
+    struct plan_way quota;
+    uint32_t shorter; /* length of the shortest rows */
+    uint32_t rows;    /* looked at */
+    int32_t highest;  /* cost of a member, when this pass began */
+    bool has_gained;  /* this pass has found a cheaper way */
+};
+
+/* How far a phase has come. Each begins with zeros. */
+struct plan_cursor {
+    uint32_t row;     /* the next one of this pass */
+    uint32_t pass;    /* over all rows: so many are complete */
+    uint32_t stage;   /* of a phase with several parts */
+    uint32_t attempt; /* of a phase that tries several things */
+};
+
+/* What becomes of the rows. */
+enum plan_course {
+    PLAN_AS_READ,      /* not decided yet, or no member is usable */
+    PLAN_FIRST_LAYOUT, /* they are the first claim, and keep their heads */
+    PLAN_EVEN_OUT,
+};
+
 struct plan_work {
     const struct plan_input *in;
-    struct plan_row *row;     /* [partitions] */
-    struct plan_tally *tally; /* [members] */
-    struct plan_pool *pool;   /* [racks] */
+    struct plan_chain *target;
+    struct plan_report report;
+    plan_budget budget;
+    uint8_t phase;
+    enum plan_course course;
+    struct plan_cursor at;
+    struct path path;
+    struct mincost mincost;
+    struct {
+        int longest, shortest; /* lengths of rows, when this pass began */
+        uint32_t next;         /* no row before it is one of the shortest */
+    } lengths;                 /* of plan_rows_level */
+    bool is_fresh;             /* no chain has a usable member */
+    bool to_low;               /* plan_roles_balance is at its second flow */
+    uint32_t moves_min;        /* a lower bound of the replicas that move */
+    struct plan_row *row;      /* [partitions] */
+    struct plan_tally *tally;  /* [members] */
+    struct plan_pool *pool;    /* [racks] */
     uint32_t partitions;
     uint16_t members;
     uint16_t usable;
-    uint16_t racks;        /* 1 where they do not count from the start */
-    uint16_t usable_racks; /* in which usable members stand */
-    uint16_t replicas;     /* min(N, usable) */
-    uint16_t goal;         /* racks that a whole chain should stand in */
-    uint32_t even[2];      /* floor and ceiling of partitions / usable */
-    uint16_t *needy;       /* members with fewer replicas than their quota */
+    uint16_t racks;    /* 1 where they do not count from the start */
+    uint16_t replicas; /* min(N, usable) */
+    uint16_t goal;     /* racks that a whole chain should stand in */
+    uint32_t even[2];  /* floor and ceiling of partitions / usable */
+    uint16_t *needy;   /* members with fewer replicas than their quota */
     uint16_t needy_count;
     uint16_t cursor;            /* where in needy to look next */
     bool by_rack;               /* false: racks no longer count */
@@ -89,6 +160,29 @@ struct plan_work {
     uint8_t *last;              /* [partitions] likewise: the former tail */
     struct ring_replica *chain; /* [partitions * replicas] for the first claim */
 };
+
+/* Takes the cost of some work from the budget. False: the work is left to the next slice. */
+static inline bool plan_afford(plan_budget *budget, unsigned cost)
+{
+    if (*budget <= 0)
+        return false;
+    *budget -= cost;
+    return true;
+}
+
+/* Continues a pass over all rows, each at that cost. Returns true when it is complete. */
+static inline bool plan_pass(struct plan_work *work, unsigned cost,
+    void (*visit)(struct plan_work *work, uint32_t partition))
+{
+    for (; work->at.row < work->partitions; work->at.row++) {
+        if (!plan_afford(&work->budget, cost))
+            return false;
+        visit(work, work->at.row);
+    }
+    work->at.row = 0;
+    work->at.pass++;
+    return true;
+}
 
 /* ---- plan_rows.c ---- */
 
@@ -114,7 +208,7 @@ int plan_chain_position(const struct plan_chain *chain, uint16_t member);
 bool plan_chain_rack_fault(const struct plan_work *work, const struct plan_chain *chain);
 
 /* Fills rows and tallies from the chains as they are. */
-void plan_rows_read(struct plan_work *work);
+bool plan_rows_read(struct plan_work *work);
 
 /* Adds and removes members of rows, keeping the tallies. */
 void plan_row_add(struct plan_work *work, uint32_t partition, uint16_t member);
@@ -126,13 +220,13 @@ bool plan_row_admits(
     const struct plan_work *work, const struct plan_row *row, int out, uint16_t member);
 
 /* Takes members out of rows that are too long, or in too few racks. */
-void plan_rows_trim(struct plan_work *work);
+bool plan_rows_trim(struct plan_work *work);
 
 /* Takes members above their quota out of rows, the longest first, if nobody can replace them. */
-void plan_rows_shed(struct plan_work *work);
+bool plan_rows_shed(struct plan_work *work);
 
 /* If not all replicas fit: moves replicas until the lengths of rows differ by one at most. */
-void plan_rows_level(struct plan_work *work);
+bool plan_rows_level(struct plan_work *work);
 
 /* Returns how many replicas move: members of rows that are not in the chain yet. */
 uint32_t plan_rows_moved(const struct plan_work *work);
@@ -154,8 +248,10 @@ void plan_quota_shift(struct plan_work *work, uint16_t from, uint16_t to);
 
 /* ---- plan_fill.c ---- */
 
-/* Brings each member to its quota, as far as one step in one row does it. */
-void plan_fill(struct plan_work *work);
+/* Bring each member to its quota, as far as one step in one row does it: first by free positions,
+ * and then by exchanges. Both need `needy`. */
+bool plan_fill_free(struct plan_work *work);
+bool plan_fill_exchange(struct plan_work *work);
 
 /* Fills `needy` again. */
 void plan_needy(struct plan_work *work);
@@ -163,15 +259,18 @@ void plan_needy(struct plan_work *work);
 /* ---- plan_path.c ---- */
 
 /* Brings members to their quotas by exchanges through several rows. */
-void plan_path(struct plan_work *work);
+bool plan_path(struct plan_work *work);
 
-/* Undoes needless moves, while more than `bound` replicas move. */
-void plan_path_back(struct plan_work *work, uint32_t bound);
+/* If that has not sufficed: two members of a chain in one rack are better than a short chain. */
+bool plan_path_across_racks(struct plan_work *work);
+
+/* Undoes needless moves, while more than `moves_min` replicas move. */
+bool plan_path_back(struct plan_work *work);
 
 /* ---- plan_mincost.c ---- */
 
 /* The same where racks do not count. It finds the minimum, unless its time ends first. */
-void plan_mincost(struct plan_work *work, uint32_t bound);
+bool plan_mincost(struct plan_work *work);
 
 /* ---- plan_roles.c ---- */
 
@@ -180,17 +279,17 @@ void plan_mincost(struct plan_work *work, uint32_t bound);
 void plan_roles_index(struct plan_work *work, int role, unsigned length);
 
 /* Chooses head and tail of each row. */
-void plan_roles(struct plan_work *work);
+bool plan_roles(struct plan_work *work);
 
 /* For heads and tails that are chosen already: counts them, and sets the bounds. */
 void plan_roles_count(struct plan_work *work);
 
-/* Evens out a role that is chosen already, in as few rows as possible. */
-void plan_roles_balance(struct plan_work *work, int role);
+/* Evens out a role that is chosen already, in as few rows as possible. Returns as a phase. */
+bool plan_roles_balance(struct plan_work *work, int role);
 
 /* ---- plan_seconds.c ---- */
 
 /* Evens out the second members of rows of three. Call when heads and tails are chosen. */
-void plan_seconds(struct plan_work *work);
+bool plan_seconds(struct plan_work *work);
 
 #endif

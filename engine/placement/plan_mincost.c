@@ -20,16 +20,6 @@
 #define MINCOST_NONE     UINT32_MAX        /* nothing led here */
 #define MINCOST_OTHER    (UINT32_MAX - 1u) /* what led here is `spare`, or `quota` */
 
-struct mincost {
-    struct plan_work *work;
-    struct plan_way *partition; /* [partitions] */
-    struct plan_way *member;    /* [members] */
-    struct plan_way spare;
-    struct plan_way quota;
-    uint32_t shorter; /* length of the shortest rows */
-    uint32_t rows;    /* looked at */
-};
-
 static bool mincost_step(
     struct plan_way *to, const struct plan_way *from, int32_t cost, uint32_t by)
 {
@@ -74,6 +64,7 @@ static bool mincost_from_partition(struct mincost *flow, uint32_t partition, int
     if (way->cost + 1 >= highest)
         return shorter;
     flow->rows += work->members;
+    flow->work->budget -= work->members / 4;
     for (uint16_t member = 0; member < work->members; member++) {
         if (work->tally[member].usable && way->cost + 1 < flow->member[member].cost &&
             plan_row_position(row, member) < 0)
@@ -96,21 +87,26 @@ static bool mincost_over_quota(struct mincost *flow)
     return shorter;
 }
 
-static bool mincost_pass(struct mincost *flow)
+static void mincost_begin_pass(struct mincost *flow)
 {
     const struct plan_work *work = flow->work;
-    bool shorter = mincost_over_quota(flow);
-    int32_t highest = INT32_MIN;
+    flow->has_gained = mincost_over_quota(flow);
+    flow->highest = INT32_MIN;
     for (uint16_t member = 0; member < work->members; member++) {
-        if (work->tally[member].usable && flow->member[member].cost > highest)
-            highest = flow->member[member].cost;
-    }
-    for (uint32_t partition = 0; partition < work->partitions; partition++) {
-        shorter |= mincost_to_partition(flow, partition);
-        shorter |= mincost_from_partition(flow, partition, highest);
+        if (work->tally[member].usable && flow->member[member].cost > flow->highest)
+            flow->highest = flow->member[member].cost;
     }
     flow->rows += work->partitions;
-    return shorter;
+    flow->work->budget -= work->members;
+}
+
+static void mincost_row(struct plan_work *work, uint32_t partition)
+{
+    struct mincost *flow = &work->mincost;
+    if (partition == 0)
+        mincost_begin_pass(flow);
+    flow->has_gained |= mincost_to_partition(flow, partition);
+    flow->has_gained |= mincost_from_partition(flow, partition, flow->highest);
 }
 
 /* Returns the previous member on the way to this one, or RING_NO_MEMBER at its beginning. With
@@ -160,36 +156,45 @@ static uint16_t mincost_cycle(struct mincost *flow)
     return RING_NO_MEMBER;
 }
 
-/* Finds a cycle and makes its changes. */
-static bool mincost_improve(struct mincost *flow)
+/* Begins the search for a cycle. Returns false if no fewer replicas can move. */
+static bool mincost_begin(struct mincost *flow)
 {
-    const struct plan_work *work = flow->work;
+    struct plan_work *work = flow->work;
+    work->budget -= work->partitions / 4;
+    if (plan_rows_moved(work) <= work->moves_min)
+        return false;
     for (uint32_t i = 0; i < work->partitions + work->members; i++)
         work->way[i] = (struct plan_way){.by = MINCOST_NONE};
     flow->spare = flow->quota = (struct plan_way){.by = MINCOST_NONE};
-    while (flow->rows < MINCOST_ROWS_MAX && mincost_pass(flow)) {
-        uint16_t first = mincost_cycle(flow);
-        if (first == RING_NO_MEMBER)
-            continue;
+    return true;
+}
+
+bool plan_mincost(struct plan_work *work)
+{
+    struct mincost *flow = &work->mincost;
+    if (flow->work == NULL) {
+        *flow = (struct mincost){.work = work,
+            .partition = work->way,
+            .member = work->way + work->partitions,
+            .shorter = work->replicas};
+        for (uint32_t i = 0; i < work->partitions; i++) {
+            if (work->row[i].length < flow->shorter)
+                flow->shorter = work->row[i].length;
+        }
+        return !mincost_begin(flow);
+    }
+    if (!plan_pass(work, 2, mincost_row))
+        return false;
+    if (!flow->has_gained)
+        return true;
+    const uint16_t first = mincost_cycle(flow);
+    if (first != RING_NO_MEMBER) {
         uint16_t member = first;
         do
             member = mincost_back(flow, member, true);
         while (member != first);
-        return true;
+        if (!mincost_begin(flow))
+            return true;
     }
-    return false;
-}
-
-void plan_mincost(struct plan_work *work, uint32_t bound)
-{
-    struct mincost flow = {.work = work,
-        .partition = work->way,
-        .member = work->way + work->partitions,
-        .shorter = work->replicas};
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        if (work->row[i].length < flow.shorter)
-            flow.shorter = work->row[i].length;
-    }
-    while (plan_rows_moved(work) > bound && mincost_improve(&flow)) {
-    }
+    return flow->rows >= MINCOST_ROWS_MAX;
 }

@@ -16,6 +16,9 @@ struct next_load {
     uint64_t taken;     /* blocks of its room, by these steps */
 };
 
+/* The passes over the chains. Those that choose steps take the shortest chains first. */
+enum { NEXT_COUNT, NEXT_STEPS, NEXT_DRAINS = NEXT_STEPS + PLAN_LENGTH_MAX + 1, NEXT_PASSES };
+
 struct next {
     const struct plan_input *in;
     const struct plan_chain *target;
@@ -27,6 +30,18 @@ struct next {
     uint32_t count;
     uint32_t joining; /* joins that count against the limits, those of these steps included */
     struct plan_progress progress;
+    uint32_t *open; /* [partitions] those that may need a step */
+    uint32_t open_count;
+    uint32_t lengths;  /* a bit for each value of `present` among them */
+    uint32_t pass, at; /* where the work continues */
+    plan_budget budget;
+};
+
+/* The beginning of the scratch memory. */
+struct next_job {
+    struct next next;
+    struct plan_input in;
+    struct plan_limits limits;
 };
 
 /* What next_look finds out about a chain. */
@@ -130,11 +145,12 @@ static bool next_shares_rack(
 
 /* Returns a member with memory for the chain, or none. It prefers another rack, and then the fewest
  * running joins. */
-static uint16_t next_stand_in(const struct next *next, const struct next_chain *chain)
+static uint16_t next_stand_in(struct next *next, const struct next_chain *chain)
 {
     uint16_t chosen = RING_NO_MEMBER;
     uint64_t least = UINT64_MAX;
     for (uint16_t i = 0; i < next->in->members && least != 0; i++) {
+        next->budget--;
         if (!next_admits(next, chain, i, next->in->member[i].repair_capacity))
             continue;
         const uint64_t cost =
@@ -173,14 +189,13 @@ static bool next_may_feed(const struct next *next, const struct next_chain *chai
            next_is_below_limit(next, chain->tail, next->load[chain->tail].feeding);
 }
 
-/* Lets the member join, unless it has to wait. If these steps have used up its room, the next call
- * knows what its other workers have. */
-static void next_join(struct next *next, const struct next_chain *chain, uint16_t member)
+/* Lets the member join. If these steps have used up its room, the next call knows what its other
+ * workers have. */
+static void next_start(struct next *next, const struct next_chain *chain, uint16_t member)
 {
     struct next_load *load = &next->load[member];
     const uint64_t taken = load->taken + next_blocks(next, chain);
-    if (!next_may_feed(next, chain) || !next_is_below_limit(next, member, load->receiving) ||
-        taken > next->in->member[member].room)
+    if (taken > next->in->member[member].room)
         return;
     load->chains++;
     if (next_is_held(next, chain->partition))
@@ -190,6 +205,23 @@ static void next_join(struct next *next, const struct next_chain *chain, uint16_
     load->receiving++;
     next->load[chain->tail].feeding++;
     next->joining++;
+}
+
+static void next_join(struct next *next, const struct next_chain *chain, uint16_t member)
+{
+    if (next_may_feed(next, chain) &&
+        next_is_below_limit(next, member, next->load[member].receiving))
+        next_start(next, chain, member);
+}
+
+/* True if the member that the chain lacks may return to it beyond the usual limits. */
+static bool next_returns(const struct next *next, const struct next_chain *chain)
+{
+    const struct plan_limits *limits = next->limits;
+    const uint16_t member = chain->missing;
+    return next->joining < limits->returns && member != RING_NO_MEMBER &&
+           limits->has_copy(limits->context, chain->partition, member) &&
+           next_admits(next, chain, member, next->in->member[member].capacity);
 }
 
 /* ---- one chain ---- */
@@ -228,7 +260,13 @@ static void next_chain_step(struct next *next, uint32_t partition)
     }
     const bool is_short = chain.present < next->in->replicas;
     if (chain.present == 0 || chain.now->joiner != RING_NO_MEMBER ||
-        (!is_short && chain.missing == RING_NO_MEMBER) || !next_may_feed(next, &chain))
+        (!is_short && chain.missing == RING_NO_MEMBER))
+        return;
+    if (is_short && next_returns(next, &chain)) {
+        next_start(next, &chain, chain.missing);
+        return;
+    }
+    if (!next_may_feed(next, &chain))
         return;
     member = next_planned(next, &chain);
     if (member == RING_NO_MEMBER && is_short)
@@ -286,6 +324,13 @@ static void next_measure(struct next *next, uint32_t partition)
     struct plan_progress *progress = &next->progress;
     const struct plan_chain *now = &next->in->chain[partition];
     const struct plan_chain *target = &next->target[partition];
+    const bool is_complete = now->joiner == RING_NO_MEMBER && now->length == next->in->replicas &&
+                             next->present[partition] == now->length;
+    if (is_complete && target->length == now->length && plan_settled(now, target) == now->length)
+        return;
+    next->open[next->open_count++] = partition;
+    next->lengths |= 1u << next->present[partition];
+    next->budget -= now->length;
     uint32_t joins = 0;
     for (int i = 0; i < target->length; i++)
         joins += !chain_has(now, target->member[i]);
@@ -299,37 +344,82 @@ static void next_measure(struct next *next, uint32_t partition)
     progress->sourceless += next->present[partition] == 0 && target->length > 0;
 }
 
-static void next_begin(struct next *next, void *scratch)
+/* ---- the passes ---- */
+
+static bool next_pass_is_needed(const struct next *next)
+{
+    if (next->pass == NEXT_DRAINS) /* only if nothing else moves */
+        return next->count == 0 && next->joining == 0 && next->progress.leaves != 0;
+    return next->pass == NEXT_PASSES || (next->lengths >> (next->pass - NEXT_STEPS) & 1) != 0;
+}
+
+/* Continues the present pass. Returns true when it is complete. */
+static bool next_pass(struct next *next)
+{
+    if (next->pass == NEXT_COUNT) {
+        for (; next->at < next->in->partitions && plan_afford(&next->budget, 2); next->at++) {
+            next_count_chain(next, next->at);
+            next_measure(next, next->at);
+        }
+        return next->at == next->in->partitions;
+    }
+    for (; next->at < next->open_count && next->count < next->steps_max; next->at++) {
+        const uint32_t partition = next->open[next->at];
+        if (next->pass != NEXT_DRAINS && next->present[partition] != next->pass - NEXT_STEPS)
+            continue;
+        if (!plan_afford(&next->budget, 2u * next->in->replicas))
+            return false;
+        if (next->pass == NEXT_DRAINS)
+            next_drain(next, partition);
+        else
+            next_chain_step(next, partition);
+    }
+    return true;
+}
+
+void plan_next_begin(const struct plan_input *in, const struct plan_chain *target,
+    const struct plan_limits *limits, void *scratch, uint32_t steps_max)
 {
     struct arena arena;
-    const struct plan_input *in = next->in;
+    struct next_job *job = scratch;
+    struct next *next = &job->next;
+    *job = (struct next_job){.in = *in,
+        .limits = *limits,
+        .next = {.in = &job->in, .target = target, .limits = &job->limits, .steps_max = steps_max}};
     arena_init(&arena, scratch, plan_scratch_bytes(in->partitions, in->members));
+    (void)ARENA_ARRAY(&arena, struct next_job, 1);
     next->load = ARENA_ARRAY(&arena, struct next_load, in->members);
     next->present = ARENA_ARRAY(&arena, uint8_t, in->partitions);
+    next->open = ARENA_ARRAY(&arena, uint32_t, in->partitions);
+    next->step = ARENA_ARRAY(&arena, struct plan_step, in->partitions);
     memset(next->load, 0, sizeof *next->load * in->members);
-    for (uint32_t i = 0; i < in->partitions; i++) {
-        next_count_chain(next, i);
-        next_measure(next, i);
+}
+
+bool plan_next_continue(void *scratch, plan_budget *budget, struct plan_steps *steps)
+{
+    struct next *next = &((struct next_job *)scratch)->next;
+    next->budget = *budget;
+    while (next->pass < NEXT_PASSES && next_pass(next)) {
+        next->at = 0;
+        do
+            next->pass++;
+        while (!next_pass_is_needed(next));
     }
+    *budget = next->budget;
+    *steps = (struct plan_steps){next->step, next->count, next->progress};
+    return next->pass == NEXT_PASSES;
 }
 
 uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
     const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t steps_max,
     struct plan_progress *progress)
 {
-    struct next next = {
-        .in = in, .target = target, .limits = limits, .step = step, .steps_max = steps_max};
-    next_begin(&next, scratch);
-    for (uint8_t present = 0; present <= PLAN_LENGTH_MAX; present++) {
-        for (uint32_t i = 0; i < in->partitions && next.count < steps_max; i++) {
-            if (next.present[i] == present)
-                next_chain_step(&next, i);
-        }
-    }
-    const bool is_stuck = next.count == 0 && next.joining == 0 && next.progress.leaves != 0;
-    for (uint32_t i = 0; is_stuck && i < in->partitions && next.count < steps_max; i++)
-        next_drain(&next, i);
+    struct plan_steps steps;
+    plan_next_begin(in, target, limits, scratch, steps_max);
+    (void)plan_next_continue(scratch, &(plan_budget){PLAN_UNLIMITED}, &steps);
+    for (uint32_t i = 0; i < steps.count; i++)
+        step[i] = steps.step[i];
     if (progress != NULL)
-        *progress = next.progress;
-    return next.count;
+        *progress = steps.progress;
+    return steps.count;
 }

@@ -12,26 +12,7 @@
 
 #define PATH_ROWS_MAX 2000000u /* rows that plan_path_back looks at: about 20 ms */
 
-/* Where a path may end. */
-enum path_end {
-    PATH_ANY,  /* at a free position, or at a member with too many */
-    PATH_FREE, /* at a free position */
-    PATH_BACK, /* without further moves, at `back` or a member whose quota can go to it */
-};
-
-struct path {
-    struct plan_work *work;
-    enum path_end ends;
-    uint16_t back;  /* PATH_BACK: has one replica more than its quota */
-    uint32_t rows;  /* looked at, in all searches */
-    uint16_t *near; /* members as far as the search is */
-    uint16_t *far;  /* and a replica further */
-    uint32_t near_count;
-    uint32_t far_count;
-    uint32_t cost; /* of `near` */
-    uint16_t end;  /* the last member of the path, RING_NO_MEMBER if none was found */
-    uint32_t free; /* partition where `end` takes a free position; or Q: it has too many */
-};
+enum path_result { PATH_UNFINISHED, PATH_FOUND, PATH_NONE };
 
 /* True if a path may end by taking a replica from this member. */
 static bool path_ends(const struct path *path, uint16_t giver)
@@ -68,11 +49,14 @@ static void path_row(struct path *path, uint32_t partition, uint16_t taker)
     }
 }
 
-/* All rows that `taker` is not in. Returns whether the search may end. */
-static bool path_member(struct path *path, uint16_t taker)
+/* All rows that `taker` is not in. */
+static enum path_result path_member(struct path *path, uint16_t taker)
 {
     struct plan_work *work = path->work;
-    for (uint32_t partition = 0; partition < work->partitions; partition++) {
+    while (path->next_row < work->partitions) {
+        if (!plan_afford(&work->budget, 2))
+            return PATH_UNFINISHED;
+        const uint32_t partition = path->next_row++;
         const struct plan_row *row = &work->row[partition];
         path->rows++;
         if (plan_row_position(row, taker) >= 0)
@@ -82,16 +66,18 @@ static bool path_member(struct path *path, uint16_t taker)
             plan_row_admits(work, row, -1, taker)) {
             path->end = taker;
             path->free = partition;
-            return true;
+            return PATH_FOUND;
         }
         path_row(path, partition, taker);
         if (path->end != RING_NO_MEMBER && work->level[path->end] <= 1)
-            return true;
+            return PATH_FOUND;
     }
-    return path->end != RING_NO_MEMBER && work->level[path->end] <= path->cost;
+    path->next_row = 0;
+    return path->end != RING_NO_MEMBER && work->level[path->end] <= path->cost ? PATH_FOUND
+                                                                               : PATH_NONE;
 }
 
-static bool path_search(struct path *path)
+static void path_begin(struct path *path)
 {
     struct plan_work *work = path->work;
     memset(work->level, 0xff, sizeof *work->level * work->members);
@@ -99,7 +85,9 @@ static bool path_search(struct path *path)
     path->far = work->queue + 2u * work->members;
     path->near_count = 0;
     path->far_count = 0;
-    path->cost = 0;
+    path->cost = path->next_taker = path->next_row = 0;
+    path->is_searching = true;
+    work->budget -= 1 + work->members / 8;
     path->end = RING_NO_MEMBER;
     path->free = work->partitions;
     for (uint16_t i = 0; i < work->needy_count; i++) {
@@ -108,22 +96,29 @@ static bool path_search(struct path *path)
         work->from[member] = RING_NO_MEMBER;
         path->near[path->near_count++] = member;
     }
+}
+
+static enum path_result path_search(struct path *path)
+{
+    struct plan_work *work = path->work;
     while (path->near_count > 0) {
-        for (uint32_t i = 0; i < path->near_count; i++) {
-            uint16_t member = path->near[i];
-            if (work->level[member] == path->cost && path_member(path, member))
-                return true;
+        for (; path->next_taker < path->near_count; path->next_taker++) {
+            const uint16_t member = path->near[path->next_taker];
+            const enum path_result result =
+                work->level[member] == path->cost ? path_member(path, member) : PATH_NONE;
+            if (result != PATH_NONE)
+                return result;
         }
         if (path->end != RING_NO_MEMBER && work->level[path->end] <= path->cost + 1)
-            return true;
+            return PATH_FOUND;
         uint16_t *near = path->near;
         path->near = path->far;
         path->near_count = path->far_count;
         path->far = near;
-        path->far_count = 0;
+        path->far_count = path->next_taker = 0;
         path->cost++;
     }
-    return path->end != RING_NO_MEMBER;
+    return path->end != RING_NO_MEMBER ? PATH_FOUND : PATH_NONE;
 }
 
 /* From the end back to the needy one. */
@@ -141,101 +136,118 @@ static void path_apply(const struct path *path)
     }
 }
 
-static void path_all(struct plan_work *work, enum path_end ends)
+/* Finds and applies one more path. Returns true if there is none. */
+static bool path_all(struct plan_work *work, enum path_end ends)
 {
-    struct path path = {.work = work, .ends = ends};
-    plan_needy(work);
-    while (work->needy_count > 0 && path_search(&path)) {
-        path_apply(&path);
+    struct path *path = &work->path;
+    if (!path->is_searching) {
+        *path = (struct path){.work = work, .ends = ends};
         plan_needy(work);
+        path_begin(path);
     }
+    const enum path_result result = path_search(path);
+    path->is_searching = result == PATH_UNFINISHED;
+    if (result == PATH_FOUND)
+        path_apply(path);
+    return result == PATH_NONE;
 }
 
 /* Gives free positions to members that were in the chain and are below their quota. */
-static void path_return(struct plan_work *work)
+static void path_return(struct plan_work *work, uint32_t partition)
 {
-    for (uint32_t partition = 0; partition < work->partitions; partition++) {
-        const struct plan_chain *chain = &work->in->chain[partition];
-        const struct plan_row *row = &work->row[partition];
-        for (int i = 0; i < chain->length && row->length < work->replicas; i++) {
-            uint16_t member = chain->member[i];
-            if (work->tally[member].count < work->tally[member].quota &&
-                plan_row_admits(work, row, -1, member))
-                plan_row_add(work, partition, member);
-        }
+    const struct plan_chain *chain = &work->in->chain[partition];
+    const struct plan_row *row = &work->row[partition];
+    for (int i = 0; i < chain->length && row->length < work->replicas; i++) {
+        uint16_t member = chain->member[i];
+        if (work->tally[member].count < work->tally[member].quota &&
+            plan_row_admits(work, row, -1, member))
+            plan_row_add(work, partition, member);
     }
 }
 
-void plan_path(struct plan_work *work)
+bool plan_path(struct plan_work *work)
 {
-    path_all(work, PATH_ANY);
-    if (work->needy_count == 0 || !work->by_rack)
-        return;
-    work->by_rack = false; /* better two of a chain in a rack than a chain too short */
-    path_return(work);
-    path_all(work, PATH_FREE);
+    return path_all(work, PATH_ANY);
+}
+
+bool plan_path_across_racks(struct plan_work *work)
+{
+    if (work->needy_count == 0 || work->goal <= 1)
+        return true;
+    work->by_rack = false;
+    if (work->at.pass > 0)
+        return path_all(work, PATH_FREE);
+    (void)plan_pass(work, 1, path_return);
+    return false;
 }
 
 /* ---- back ---- */
 
 /*
  * Lets `back`, which was in the chain, replace the joining member at `position`. Then `back` has a
- * replica too many, and the other member one too few. True if this can be evened out without
- * another move. Otherwise nothing changes.
+ * replica too many, and the other member one too few. Unless their quotas can follow, a search
+ * begins for a path that evens this out without another move.
  */
-static bool path_undo(struct path *path, uint32_t partition, int position, uint16_t back)
+static enum path_result undo_begin(
+    struct path *path, uint32_t partition, int position, uint16_t back)
 {
     struct plan_work *work = path->work;
-    uint16_t out = work->row[partition].member[position];
-    if (!plan_row_admits(work, &work->row[partition], position, back))
-        return false;
+    if (!work->tally[back].usable || !plan_row_admits(work, &work->row[partition], position, back))
+        return PATH_NONE;
+    path->out = work->row[partition].member[position];
+    path->back = back;
     plan_row_remove(work, partition, position);
     plan_row_add(work, partition, back);
-    path->back = back;
-    if (plan_quota_may_shift(work, out, back)) {
-        plan_quota_shift(work, out, back);
-        return true;
+    if (plan_quota_may_shift(work, path->out, back)) {
+        plan_quota_shift(work, path->out, back);
+        return PATH_FOUND;
     }
     work->needy_count = 1;
-    work->needy[0] = out;
-    if (!path_search(path)) {
-        plan_row_remove(work, partition, plan_row_position(&work->row[partition], back));
-        plan_row_add(work, partition, out);
+    work->needy[0] = path->out;
+    path_begin(path);
+    return PATH_UNFINISHED;
+}
+
+/* Continues that search. If it finds no path, the row gets its joining member back. */
+static enum path_result undo_continue(struct path *path, uint32_t partition)
+{
+    struct plan_work *work = path->work;
+    const enum path_result result = path_search(path);
+    path->is_searching = result == PATH_UNFINISHED;
+    if (result == PATH_NONE) {
+        plan_row_remove(work, partition, plan_row_position(&work->row[partition], path->back));
+        plan_row_add(work, partition, path->out);
+    } else if (result == PATH_FOUND) {
+        if (path->free == work->partitions && path->end != path->back)
+            plan_quota_shift(work, path->end, path->back);
+        path_apply(path);
+    }
+    return result;
+}
+
+/* In each row, tries each member of the chain in place of each that joins it. */
+bool plan_path_back(struct plan_work *work)
+{
+    struct path *path = &work->path;
+    struct plan_cursor *at = &work->at;
+    if (path->ends != PATH_BACK)
+        *path = (struct path){.work = work, .ends = PATH_BACK, .moved = plan_rows_moved(work)};
+    if (!path->is_searching && at->attempt == 0 &&
+        (at->row == work->partitions || path->moved <= work->moves_min ||
+            path->rows >= PATH_ROWS_MAX))
+        return true;
+    const struct plan_chain *chain = &work->in->chain[at->row];
+    const struct plan_row *row = &work->row[at->row];
+    const unsigned joining = row->length - row->settled;
+    if (!path->is_searching && (joining == 0 || at->attempt == joining * chain->length)) {
+        *at = (struct plan_cursor){.row = at->row + 1};
         return false;
     }
-    if (path->free == work->partitions && path->end != back)
-        plan_quota_shift(work, path->end, back);
-    path_apply(path);
-    return true;
-}
-
-/* Tries each member that leaves the chain in place of each that joins it. */
-static bool path_undo_row(struct path *path, uint32_t partition)
-{
-    const struct plan_work *work = path->work;
-    const struct plan_chain *chain = &work->in->chain[partition];
-    const struct plan_row *row = &work->row[partition];
-    for (int i = 0; i < chain->length; i++) {
-        uint16_t back = chain->member[i];
-        if (!work->tally[back].usable || plan_row_position(row, back) >= 0)
-            continue;
-        for (int position = row->settled; position < row->length; position++) {
-            if (path_undo(path, partition, position, back))
-                return true;
-        }
-    }
+    const enum path_result result =
+        path->is_searching ? undo_continue(path, at->row)
+                           : undo_begin(path, at->row, (int)(row->settled + at->attempt % joining),
+                                 chain->member[at->attempt / joining]);
+    path->moved -= result == PATH_FOUND;
+    at->attempt = result == PATH_FOUND ? 0 : at->attempt + (result == PATH_NONE);
     return false;
-}
-
-void plan_path_back(struct plan_work *work, uint32_t bound)
-{
-    struct path path = {.work = work, .ends = PATH_BACK};
-    uint32_t moved = plan_rows_moved(work);
-    for (uint32_t i = 0; i < work->partitions && moved > bound && path.rows < PATH_ROWS_MAX;) {
-        const struct plan_row *row = &work->row[i];
-        if (row->settled < row->length && path_undo_row(&path, i))
-            moved--;
-        else
-            i++;
-    }
 }

@@ -184,31 +184,6 @@ static bool roles_push(const struct roles *roles, uint16_t member)
     return false;
 }
 
-static void roles_flow(const struct roles *roles)
-{
-    struct plan_work *work = roles->work;
-    bool pushed = true;
-    while (pushed) {
-        pushed = false;
-        plan_roles_index(work, roles->role, 1);
-        if (!roles_layers(roles))
-            return;
-        for (uint16_t member = 0; member < work->members; member++) {
-            while (work->level[member] == 0 && roles_is_source(roles, member) &&
-                   roles_push(roles, member))
-                pushed = true;
-        }
-    }
-}
-
-void plan_roles_balance(struct plan_work *work, int role)
-{
-    roles_flow(&(struct roles){.work = work, .role = role});
-    roles_flow(&(struct roles){.work = work, .role = role, .to_low = true});
-}
-
-/* ---- both roles ---- */
-
 static bool roles_even(const struct roles *roles)
 {
     for (uint16_t member = 0; member < roles->work->members; member++) {
@@ -218,6 +193,34 @@ static bool roles_even(const struct roles *roles)
     }
     return true;
 }
+
+/* Moves all roles that one set of layers allows. Returns false if there are none. */
+static bool roles_flow(const struct roles *roles)
+{
+    struct plan_work *work = roles->work;
+    bool pushed = false;
+    work->budget -= work->partitions;
+    plan_roles_index(work, roles->role, 1);
+    if (!roles_layers(roles))
+        return false;
+    for (uint16_t member = 0; member < work->members; member++) {
+        while (
+            work->level[member] == 0 && roles_is_source(roles, member) && roles_push(roles, member))
+            pushed = true;
+    }
+    return pushed;
+}
+
+bool plan_roles_balance(struct plan_work *work, int role)
+{
+    const struct roles roles = {.work = work, .role = role, .to_low = work->to_low};
+    if (!roles_even(&roles) && roles_flow(&roles))
+        return false;
+    work->to_low = !roles.to_low;
+    return roles.to_low;
+}
+
+/* ---- both roles ---- */
 
 /* Returns the position that gets the role without rotations of its own. */
 static uint8_t roles_natural(const struct plan_row *row, int role)
@@ -230,33 +233,35 @@ static uint8_t roles_natural(const struct plan_row *row, int role)
     return (uint8_t)(row->length - (head == row->length - 1 && row->length > 1 ? 2 : 1));
 }
 
-/* Evens out one role. Returns whether all members are within their bounds. */
-static bool roles_run(struct plan_work *work, int role)
+/* The attempts alternate between heads and tails. */
+static struct roles roles_of_attempt(struct plan_work *work)
 {
-    struct roles roles = {.work = work, .role = role};
-    for (uint16_t member = 0; member < work->members; member++)
-        work->tally[member].in_role[role] = 0;
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        struct plan_row *row = &work->row[i];
-        if (row->length == 0)
-            continue;
-        row->role[role] = roles_natural(row, role);
-        work->tally[plan_row_holder(row, role)].in_role[role]++;
-    }
-    for (int cost = 0; cost <= work->replicas && !roles_even(&roles); cost++) {
-        for (uint32_t i = 0; i < work->partitions; i++) {
-            if (work->row[i].length > 1)
-                roles_row(&roles, &work->row[i], cost);
-        }
-    }
-    plan_roles_balance(work, role);
-    return roles_even(&roles);
+    return (struct roles){.work = work, .role = (int)(work->at.attempt % PLAN_ROLES)};
+}
+
+static void roles_row_begin(struct plan_work *work, uint32_t partition)
+{
+    const int role = roles_of_attempt(work).role;
+    struct plan_row *row = &work->row[partition];
+    if (row->length == 0)
+        return;
+    row->role[role] = roles_natural(row, role);
+    work->tally[plan_row_holder(row, role)].in_role[role]++;
+}
+
+/* The first of these passes allows no rotation, and each further one allows one more. */
+static void roles_row_improve(struct plan_work *work, uint32_t partition)
+{
+    const struct roles roles = roles_of_attempt(work);
+    if (work->row[partition].length > 1)
+        roles_row(&roles, &work->row[partition], (int)work->at.pass - 1);
 }
 
 /* Sets each member's bounds to floor and ceiling of its share of the roles. Those of the roles from
  * `first_wide` on are widened to what is even among all members. */
 static void roles_bounds(struct plan_work *work, int first_wide)
 {
+    work->budget -= work->partitions / 2;
     for (uint16_t member = 0; member < work->members; member++)
         work->tally[member].share = 0;
     for (uint32_t i = 0; i < work->partitions; i++) {
@@ -275,16 +280,40 @@ static void roles_bounds(struct plan_work *work, int first_wide)
     }
 }
 
-void plan_roles(struct plan_work *work)
+enum { ROLES_BOUNDS, ROLES_NATURAL, ROLES_SINGLE_MOVES, ROLES_FLOW, ROLES_STAGES };
+
+/* Continues a stage in evening out one role. Returns true when the stage is complete. */
+static bool roles_stage(struct plan_work *work)
 {
-    roles_bounds(work, PLAN_HEAD);
-    bool even = roles_run(work, PLAN_HEAD);
-    even = roles_run(work, PLAN_TAIL) && even;
-    if (even)
-        return;
-    roles_bounds(work, PLAN_TAIL);
-    (void)roles_run(work, PLAN_HEAD);
-    (void)roles_run(work, PLAN_TAIL);
+    const struct roles roles = roles_of_attempt(work);
+    const struct plan_cursor *at = &work->at;
+    switch (at->stage) {
+    case ROLES_BOUNDS:
+        if (roles.role == PLAN_HEAD)
+            roles_bounds(work, at->attempt == 0 ? PLAN_HEAD : PLAN_TAIL);
+        for (uint16_t member = 0; member < work->members; member++)
+            work->tally[member].in_role[roles.role] = 0;
+        return true;
+    case ROLES_NATURAL:
+        return plan_pass(work, 1, roles_row_begin);
+    case ROLES_SINGLE_MOVES:
+        return roles_even(&roles) ||
+               (plan_pass(work, 1, roles_row_improve) && at->pass > work->replicas + 1u);
+    default:
+        return plan_roles_balance(work, roles.role);
+    }
+}
+
+bool plan_roles(struct plan_work *work)
+{
+    work->at.stage += roles_stage(work);
+    if (work->at.stage < ROLES_STAGES)
+        return false;
+    work->at = (struct plan_cursor){.attempt = work->at.attempt + 1};
+    if (work->at.attempt != PLAN_ROLES)
+        return work->at.attempt == 2 * PLAN_ROLES;
+    return roles_even(&(struct roles){.work = work, .role = PLAN_HEAD}) &&
+           roles_even(&(struct roles){.work = work, .role = PLAN_TAIL});
 }
 
 void plan_roles_count(struct plan_work *work)

@@ -44,6 +44,7 @@ void plan_row_add(struct plan_work *work, uint32_t partition, uint16_t member)
     row->settled += was >= 0;
     row_tally(work, row, 1);
     work->tally[member].count++;
+    work->budget--;
 }
 
 void plan_row_remove(struct plan_work *work, uint32_t partition, int position)
@@ -52,6 +53,7 @@ void plan_row_remove(struct plan_work *work, uint32_t partition, int position)
     TORC_ASSERT(position >= 0 && position < row->length);
     row_tally(work, row, (uint32_t)-1);
     work->tally[row->member[position]].count--;
+    work->budget--;
     row->length--;
     row->settled -= position < row->settled;
     for (int i = position; i < row->length; i++)
@@ -126,39 +128,44 @@ static int row_victim(const struct plan_work *work, const struct plan_row *row, 
     return victim;
 }
 
-void plan_rows_trim(struct plan_work *work)
+static void row_trim(struct plan_work *work, uint32_t partition)
 {
-    bool racks = work->goal > 1;
-    for (uint32_t partition = 0; partition < work->partitions; partition++) {
-        struct plan_row *row = &work->row[partition];
-        while (row->length > work->replicas) {
-            int victim = racks ? row_victim(work, row, true) : -1;
-            plan_row_remove(work, partition, victim >= 0 ? victim : row_victim(work, row, false));
-        }
-        /* Free positions until they suffice for the racks that the row lacks. */
-        while (racks && row_racks(work, row, -1) + work->replicas - row->length < work->goal)
-            plan_row_remove(work, partition, row_victim(work, row, true));
+    const bool racks = work->goal > 1;
+    struct plan_row *row = &work->row[partition];
+    while (row->length > work->replicas) {
+        int victim = racks ? row_victim(work, row, true) : -1;
+        plan_row_remove(work, partition, victim >= 0 ? victim : row_victim(work, row, false));
     }
+    /* Free positions until they suffice for the racks that the row lacks. */
+    while (racks && row_racks(work, row, -1) + work->replicas - row->length < work->goal)
+        plan_row_remove(work, partition, row_victim(work, row, true));
 }
 
-void plan_rows_shed(struct plan_work *work)
+bool plan_rows_trim(struct plan_work *work)
 {
-    uint64_t past = 0;
-    for (uint16_t member = 0; member < work->members; member++) {
-        const struct plan_tally *tally = &work->tally[member];
-        past += tally->count > tally->quota ? tally->count - tally->quota : 0;
-    }
-    for (int length = work->replicas; length > 0 && past > 0; length--) {
-        for (uint32_t partition = 0; partition < work->partitions && past > 0; partition++) {
-            const struct plan_row *row = &work->row[partition];
-            int victim = row->length >= length ? row_victim(work, row, false) : -1;
-            if (victim < 0 ||
-                work->tally[row->member[victim]].count <= work->tally[row->member[victim]].quota)
-                continue;
-            plan_row_remove(work, partition, victim);
-            past--;
-        }
-    }
+    return plan_pass(work, 1, row_trim);
+}
+
+static bool is_above_quota(const struct plan_work *work, uint16_t member)
+{
+    return work->tally[member].count > work->tally[member].quota;
+}
+
+static void row_shed(struct plan_work *work, uint32_t partition)
+{
+    const struct plan_row *row = &work->row[partition];
+    const int victim =
+        row->length + work->at.pass >= work->replicas ? row_victim(work, row, false) : -1;
+    if (victim >= 0 && is_above_quota(work, row->member[victim]))
+        plan_row_remove(work, partition, victim);
+}
+
+bool plan_rows_shed(struct plan_work *work)
+{
+    bool is_any_above = false;
+    for (uint16_t member = 0; member < work->members; member++)
+        is_any_above |= is_above_quota(work, member);
+    return !is_any_above || (plan_pass(work, 1, row_shed) && work->at.pass == work->replicas);
 }
 
 /* Moves one replica from the longer row to the shorter. Prefers a member of another rack, then one
@@ -185,26 +192,34 @@ static void rows_hand_on(struct plan_work *work, uint32_t longer, uint32_t short
     plan_row_add(work, shorter, member);
 }
 
-void plan_rows_level(struct plan_work *work)
+/* One of the longest rows gives a replica to one of the shortest. */
+static void row_level(struct plan_work *work, uint32_t partition)
 {
-    for (;;) {
+    uint32_t *shorter = &work->lengths.next;
+    if (work->row[partition].length < work->lengths.longest)
+        return;
+    while (*shorter < work->partitions && work->row[*shorter].length > work->lengths.shortest)
+        (*shorter)++;
+    if (*shorter < work->partitions)
+        rows_hand_on(work, partition, *shorter);
+}
+
+bool plan_rows_level(struct plan_work *work)
+{
+    if (work->at.row == 0) {
         int longest = 0, shortest = work->replicas;
         for (uint32_t i = 0; i < work->partitions; i++) {
             longest = work->row[i].length > longest ? work->row[i].length : longest;
             shortest = work->row[i].length < shortest ? work->row[i].length : shortest;
         }
         if (longest - shortest < 2)
-            return;
-        for (uint32_t longer = 0, shorter = 0;; longer++, shorter++) {
-            while (longer < work->partitions && work->row[longer].length < longest)
-                longer++;
-            while (shorter < work->partitions && work->row[shorter].length > shortest)
-                shorter++;
-            if (longer >= work->partitions || shorter >= work->partitions)
-                break;
-            rows_hand_on(work, longer, shorter);
-        }
+            return true;
+        work->lengths.longest = longest;
+        work->lengths.shortest = shortest;
+        work->lengths.next = 0;
     }
+    (void)plan_pass(work, 2, row_level);
+    return false;
 }
 
 uint32_t plan_rows_moved(const struct plan_work *work)
@@ -215,17 +230,20 @@ uint32_t plan_rows_moved(const struct plan_work *work)
     return moved;
 }
 
-void plan_rows_read(struct plan_work *work)
+static void row_read(struct plan_work *work, uint32_t partition)
 {
-    for (uint32_t partition = 0; partition < work->partitions; partition++) {
-        const struct plan_chain *chain = &work->in->chain[partition];
-        TORC_ASSERT(chain->length <= PLAN_LENGTH_MAX);
-        work->row[partition] = (struct plan_row){0};
-        for (int i = 0; i < chain->length + (chain->joiner != RING_NO_MEMBER); i++) {
-            uint16_t member = i < chain->length ? chain->member[i] : chain->joiner;
-            TORC_ASSERT(member < work->members);
-            if (work->tally[member].usable)
-                plan_row_add(work, partition, member);
-        }
+    const struct plan_chain *chain = &work->in->chain[partition];
+    TORC_ASSERT(chain->length <= PLAN_LENGTH_MAX);
+    work->row[partition] = (struct plan_row){0};
+    for (int i = 0; i < chain->length + (chain->joiner != RING_NO_MEMBER); i++) {
+        uint16_t member = i < chain->length ? chain->member[i] : chain->joiner;
+        TORC_ASSERT(member < work->members);
+        if (work->tally[member].usable)
+            plan_row_add(work, partition, member);
     }
+}
+
+bool plan_rows_read(struct plan_work *work)
+{
+    return plan_pass(work, 2, row_read);
 }

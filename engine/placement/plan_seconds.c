@@ -192,14 +192,12 @@ static bool seconds_uneven(struct plan_work *work)
     return uneven;
 }
 
-static void seconds_turn(struct plan_work *work)
+static void seconds_turn(struct seconds *seconds)
 {
-    struct seconds seconds = {
-        .work = work, .end = work->end, .near = work->level, .far = work->via};
-    seconds_pair_all(&seconds);
+    struct plan_work *work = seconds->work;
     memset(work->owner, 0, sizeof *work->owner * work->partitions); /* SECONDS_UNSEEN */
     for (uint32_t i = 0; i < work->partitions; i++) {
-        struct seconds_path path = {.seconds = &seconds};
+        struct seconds_path path = {.seconds = seconds};
         if (work->row[i].length != SECONDS_ROW || work->owner[i] != SECONDS_UNSEEN)
             continue;
         path_add(&path, i, SECONDS_KEEPS);
@@ -207,21 +205,46 @@ static void seconds_turn(struct plan_work *work)
         path_follow(&path, 2 * i);
         path_turn(&path);
     }
-    plan_roles_balance(work, PLAN_TAIL); /* the two ends of a path may be uneven */
 }
 
-void plan_seconds(struct plan_work *work)
+/* Racks or capacities may not allow both even seconds and even tails. The changes are then undone,
+ * or chains would rotate with each plan. */
+static void seconds_undo(struct plan_work *work, uint32_t partition)
 {
-    if (work->replicas != SECONDS_ROW || !seconds_uneven(work))
-        return;
-    for (uint32_t i = 0; i < work->partitions; i++)
-        work->last[i] = work->row[i].role[PLAN_TAIL];
-    seconds_turn(work);
-    if (!seconds_uneven(work))
-        return;
-    /* Racks or capacities do not allow both even seconds and even tails. Undo the changes, or
-     * chains would rotate with each plan. */
-    for (uint32_t i = 0; i < work->partitions; i++)
-        if (work->row[i].length == SECONDS_ROW)
-            row_set_tail(work, &work->row[i], work->last[i]);
+    if (work->row[partition].length == SECONDS_ROW)
+        row_set_tail(work, &work->row[partition], work->last[partition]);
+}
+
+enum { STAGE_CHECK, STAGE_PAIR, STAGE_TURN, STAGE_TAILS, STAGE_CHECK_AGAIN, STAGE_UNDO };
+
+bool plan_seconds(struct plan_work *work)
+{
+    struct seconds seconds = {
+        .work = work, .end = work->end, .near = work->level, .far = work->via};
+    switch (work->at.stage) {
+    case STAGE_CHECK:
+    case STAGE_CHECK_AGAIN:
+        work->budget -= work->partitions;
+        if (work->replicas != SECONDS_ROW || !seconds_uneven(work))
+            return true;
+        break;
+    case STAGE_PAIR:
+        work->budget -= work->partitions;
+        for (uint32_t i = 0; i < work->partitions; i++)
+            work->last[i] = work->row[i].role[PLAN_TAIL];
+        seconds_pair_all(&seconds);
+        break;
+    case STAGE_TURN:
+        work->budget -= work->partitions;
+        seconds_turn(&seconds);
+        break;
+    case STAGE_TAILS: /* the two ends of a path may be uneven */
+        if (!plan_roles_balance(work, PLAN_TAIL))
+            return false;
+        break;
+    default:
+        return plan_pass(work, 1, seconds_undo);
+    }
+    work->at.stage++;
+    return false;
 }

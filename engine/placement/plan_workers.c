@@ -11,7 +11,7 @@
 #include "engine/placement/plan_inside.h"
 
 #define ROUNDS         32u
-#define VISITS_MAX     131072u /* rounds times partitions: bounds the time of control's step */
+#define VISITS_MAX     131072u /* rounds times partitions: bounds the time of a plan */
 #define REPLICA_WEIGHT 3       /* a replica is about three times the work that being head adds */
 #define NO_PARTITION   UINT32_MAX
 
@@ -26,8 +26,16 @@ struct search_row {
     uint8_t worker[PLAN_LENGTH_MAX];
 };
 
+/* The passes over all partitions. The rounds follow. */
+enum { PASS_READ, PASS_COUNT, PASS_FIRST_ROUND };
+
+/* The beginning of the scratch memory. */
 struct search {
-    const struct plan_input *in;
+    struct plan_input in;
+    plan_worker_of *worker_of;
+    void *context;
+    uint32_t pass, partition; /* where the search continues */
+    bool has_workers;         /* a replica is on another worker than the first */
     struct plan_chain *target;
     struct search_row *row;     /* [partitions] */
     uint32_t *by_hash;          /* [partitions] a member of each list */
@@ -37,6 +45,7 @@ struct search {
 static void search_cut(
     struct search *search, struct arena *arena, uint32_t partitions, uint16_t members)
 {
+    (void)ARENA_ARRAY(arena, struct search, 1);
     search->row = ARENA_ARRAY(arena, struct search_row, partitions);
     search->by_hash = ARENA_ARRAY(arena, uint32_t, partitions);
     search->tally = ARENA_ARRAY(arena, struct worker_tally, (size_t)members * TORC_WORKERS_MAX);
@@ -69,7 +78,7 @@ static int64_t add(int32_t *count, int sign)
 /* Adds (1) or removes (-1) the replicas that a partition keeps. Returns the change of the sum. */
 static int64_t count_kept(struct search *search, uint32_t partition, int sign)
 {
-    const struct plan_chain *now = &search->in->chain[partition];
+    const struct plan_chain *now = &search->in.chain[partition];
     int64_t change = 0;
     for (unsigned i = 0; i < now->length; i++) {
         const int position = plan_chain_position(&search->target[partition], now->member[i]);
@@ -97,11 +106,11 @@ static int64_t exchange(struct search *search, uint32_t one, uint32_t other)
 
 static void add_to_list(struct search *search, uint32_t partition)
 {
-    const struct plan_chain *now = &search->in->chain[partition];
+    const struct plan_chain *now = &search->in.chain[partition];
     uint64_t hash = now->joiner;
     for (unsigned i = 0; i < now->length; i++)
         hash = (hash + now->member[i]) * 0x9e3779b97f4a7c15u;
-    uint32_t *first = &search->by_hash[(hash >> 32) * search->in->partitions >> 32];
+    uint32_t *first = &search->by_hash[(hash >> 32) * search->in.partitions >> 32];
     struct search_row *row = &search->row[partition];
     row->next = row->partner = partition;
     if (*first == NO_PARTITION)
@@ -110,42 +119,76 @@ static void add_to_list(struct search *search, uint32_t partition)
     search->row[*first].next = partition;
 }
 
-static void try_next_partner(struct search *search, uint32_t one)
+/* Returns the work that it took. */
+static unsigned try_next_partner(struct search *search, uint32_t one)
 {
-    const struct plan_chain *now = search->in->chain, *target = search->target;
+    const struct plan_chain *now = search->in.chain, *target = search->target;
     if (are_alike(&now[one], &target[one]))
-        return;
+        return 1;
     const uint32_t other = search->row[search->row[one].partner].next;
     search->row[one].partner = other;
-    if (are_alike(&now[one], &now[other]) && !are_alike(&target[one], &target[other]) &&
-        exchange(search, one, other) >= 0)
+    if (!are_alike(&now[one], &now[other]) || are_alike(&target[one], &target[other]))
+        return 2;
+    if (exchange(search, one, other) >= 0)
         (void)exchange(search, one, other);
+    return 5u * now[one].length + 1;
+}
+
+/* Does this pass's work on one partition, and returns how much that was. */
+static unsigned visit(struct search *search, uint32_t p)
+{
+    if (search->pass >= PASS_FIRST_ROUND)
+        return try_next_partner(search, p);
+    if (search->pass == PASS_COUNT) {
+        add_to_list(search, p);
+        (void)count_kept(search, p, 1);
+        return 3;
+    }
+    search->by_hash[p] = NO_PARTITION;
+    for (unsigned i = 0; i < search->in.chain[p].length; i++) {
+        search->row[p].worker[i] = search->worker_of(search->context, p, i);
+        TORC_ASSERT(search->row[p].worker[i] < TORC_WORKERS_MAX);
+        search->has_workers |= search->row[p].worker[i] != 0;
+    }
+    return 2;
+}
+
+static bool is_done(const struct search *search)
+{
+    if (search->pass < PASS_FIRST_ROUND)
+        return search->pass == PASS_COUNT && !search->has_workers;
+    const uint32_t rounds = search->pass - PASS_FIRST_ROUND;
+    return rounds == ROUNDS || rounds * search->in.partitions >= VISITS_MAX;
+}
+
+void plan_workers_begin(const struct plan_input *in, plan_worker_of *worker_of, void *context,
+    void *scratch, struct plan_chain *target)
+{
+    struct search *search = scratch;
+    struct arena arena;
+    *search =
+        (struct search){.in = *in, .worker_of = worker_of, .context = context, .target = target};
+    arena_init(&arena, scratch, plan_scratch_bytes(in->partitions, in->members));
+    search_cut(search, &arena, in->partitions, in->members);
+    memset(search->tally, 0, sizeof *search->tally * in->members * TORC_WORKERS_MAX);
+}
+
+bool plan_workers_continue(void *scratch, plan_budget *budget)
+{
+    struct search *search = scratch;
+    for (; !is_done(search); search->pass++, search->partition = 0) {
+        for (; search->partition < search->in.partitions; search->partition++) {
+            if (*budget <= 0)
+                return false;
+            *budget -= visit(search, search->partition);
+        }
+    }
+    return true;
 }
 
 void plan_workers(const struct plan_input *in, plan_worker_of *worker_of, void *context,
     void *scratch, struct plan_chain *target)
 {
-    struct search search = {.in = in, .target = target};
-    struct arena arena;
-    bool has_workers = false;
-    arena_init(&arena, scratch, plan_scratch_bytes(in->partitions, in->members));
-    search_cut(&search, &arena, in->partitions, in->members);
-    for (uint32_t p = 0; p < in->partitions; p++) {
-        search.by_hash[p] = NO_PARTITION;
-        for (unsigned i = 0; i < in->chain[p].length; i++) {
-            search.row[p].worker[i] = worker_of(context, p, i);
-            TORC_ASSERT(search.row[p].worker[i] < TORC_WORKERS_MAX);
-            has_workers |= search.row[p].worker[i] != 0;
-        }
-    }
-    if (!has_workers)
-        return;
-    memset(search.tally, 0, sizeof *search.tally * in->members * TORC_WORKERS_MAX);
-    for (uint32_t p = 0; p < in->partitions; p++) {
-        add_to_list(&search, p);
-        (void)count_kept(&search, p, 1);
-    }
-    for (uint32_t round = 0; round < ROUNDS && round * in->partitions < VISITS_MAX; round++)
-        for (uint32_t p = 0; p < in->partitions; p++)
-            try_next_partner(&search, p);
+    plan_workers_begin(in, worker_of, context, scratch, target);
+    (void)plan_workers_continue(scratch, &(plan_budget){PLAN_UNLIMITED});
 }

@@ -20,6 +20,11 @@ typedef uint8_t plan_worker_of(void *context, uint32_t partition, unsigned posit
 void plan_workers(const struct plan_input *in, plan_worker_of *worker_of, void *context,
     void *scratch, struct plan_chain *target);
 
+/* The same in slices, as in plan.h. */
+void plan_workers_begin(const struct plan_input *in, plan_worker_of *worker_of, void *context,
+    void *scratch, struct plan_chain *target);
+bool plan_workers_continue(void *scratch, plan_budget *budget);
+
 /* For plan_scratch_bytes. */
 size_t plan_workers_bytes(uint32_t partitions, uint16_t members);
 
