@@ -151,6 +151,8 @@ static void drain_tenth(struct cluster *cluster)
     }
     while (leader_now(cluster)->consensus.inflight != 0)
         tick(cluster);
+    while (!staged_update(leader_now(cluster)))
+        tick(cluster);
     time_text(cluster, "torc cluster plan", staged_write);
     if (staged_commit(leader_now(cluster), leader_now(cluster)->staged.number, false) !=
         STAGED_PROPOSED)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/cluster/batch.h"
 #include "engine/wire/eras.h"
 #include "engine/wire/wire.h"
 
@@ -23,6 +24,8 @@ static const struct layout {
         COMMAND_STEPS_MAX},
     [COMMAND_LOGS] = {offsetof(struct command_logs, log), sizeof(struct command_log), 1,
         COMMAND_LOGS_MAX},
+    [COMMAND_BATCH] = {offsetof(struct command_batch, word), sizeof(uint64_t), 1,
+        COMMAND_BATCH_WORDS},
     [COMMAND_RESET] = {sizeof(struct command_reset), 0, 0, COMMAND_RESET_EMPTY},
     [COMMAND_ISOLATE] = {.bytes = sizeof(struct command_isolate)},
     [COMMAND_REASON] = {.bytes = sizeof(struct command_reason)},
@@ -208,6 +211,8 @@ bool command_sound(const void *bytes, size_t count)
                2 * (uint64_t)WIRE_TRANSFERS_RESUME;
     case COMMAND_CLOCK:
         return wire_day_offset_is_sane(((const struct command_clock *)bytes)->day_offset_ms);
+    case COMMAND_BATCH:
+        return batch_is_sound(bytes);
     case COMMAND_QUOTAS:
         return quotas_sound(bytes);
     case COMMAND_SESSIONS:
@@ -307,6 +312,7 @@ uint16_t command_level(const void *command)
         return LEVEL_0_5;
     case COMMAND_ORDER:
         return LEVEL_0_3;
+    case COMMAND_BATCH:
     case COMMAND_RETIRE:
         return LEVEL_0_6;
     case COMMAND_LEVEL:

@@ -65,6 +65,7 @@ enum command_type {
 
     COMMAND_LAG_COPIES = 52, /* the setting lag_copies changes */
     COMMAND_FILES = 56,      /* what the files of some members say of the policy */
+    COMMAND_BATCH = 58,      /* a long STEPS, LOGS or ORDER, packed (batch.h) */
 };
 
 struct COMMAND_PACKED command_head {
@@ -522,6 +523,23 @@ struct COMMAND_PACKED command_order {
     struct command_reorder chain[COMMAND_ORDER_MAX];
 };
 static_assert(sizeof(struct command_order) <= COMMAND_BYTES, "order");
+
+enum command_batch_field { BATCH_TYPE, BATCH_SLOT, BATCH_WORKER, BATCH_VALUE, BATCH_FIELDS };
+#define COMMAND_BATCH_WORDS 123u
+struct COMMAND_PACKED command_batch {
+    struct command_head head; /* its count: of words */
+    uint64_t epoch;           /* of the state for which the steps were decided */
+    uint64_t value;           /* of the first step, like the next three */
+    uint16_t slot;
+    uint8_t worker;
+    uint8_t type;
+    uint8_t width[BATCH_FIELDS]; /* bits that each step has for a field */
+    uint16_t steps;
+    uint8_t of; /* COMMAND_STEPS, COMMAND_LOGS or COMMAND_ORDER */
+    uint8_t reserved[5];
+    uint64_t word[COMMAND_BATCH_WORDS];
+};
+static_assert(sizeof(struct command_batch) == COMMAND_BYTES, "batch");
 
 /* The count of a RESET. With 0, chains continue from what is left of their data, or else empty. */
 #define COMMAND_RESET_FROM_LOGS 1u /* those of which nothing is left go on waiting */

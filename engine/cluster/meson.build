@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
+engine_sources += files('batch.c', 'state_batch.c')
 engine_sources += files('choice.c', 'clock.c', 'command.c', 'lease.c', 'lending.c', 'log_tally.c',
   'quota.c', 'state.c', 'state_accounts.c',
   'state_buckets.c', 'state_chains.c', 'state_classes.c', 'state_divide.c',

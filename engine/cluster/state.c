@@ -190,6 +190,8 @@ static void dispatch_chains(struct state *state, const void *command, struct sta
         state_apply_logs(state, command, result);
     else if (command_type(command) == COMMAND_ORDER)
         state_apply_order(state, command, result);
+    else if (command_type(command) == COMMAND_BATCH)
+        state_apply_batch(state, command, result);
     else if (command_type(command) == COMMAND_LAG)
         state_apply_lag(state, command, result);
     else if (command_type(command) == COMMAND_LOSS_TIME)
@@ -238,6 +240,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_STEPS:
     case COMMAND_LOGS:
     case COMMAND_ORDER:
+    case COMMAND_BATCH:
     case COMMAND_LAG:
     case COMMAND_LOSS_TIME:
     case COMMAND_RESET:

@@ -139,9 +139,9 @@ static struct image_member member_of(const struct state_member *member)
 }
 
 /* Returns its bytes. */
-static size_t chain_write(const struct state *state, uint32_t partition, uint8_t *out)
+static size_t chain_write(
+    const struct state *state, struct image_sizes sizes, uint32_t partition, uint8_t *out)
 {
-    const struct image_sizes sizes = image_sizes_of(version_of(state));
     const struct ring_class *class = state_class_of(state, partition);
     const struct state_chain *chain = &state->chain[partition];
     const struct ring_replica *replicas = state_replicas(state, partition);
@@ -171,7 +171,8 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
     return chain_bytes(sizes, class);
 }
 
-uint64_t state_digest(const struct state *state)
+/* Also writes the chains to *out, and moves that on, unless `out` is NULL. */
+static uint64_t digest_of(const struct state *state, uint8_t **out)
 {
     struct image_head head = head_of(state);
     const struct image_sizes sizes = image_sizes_of(head.version);
@@ -181,8 +182,13 @@ uint64_t state_digest(const struct state *state)
         struct image_member member = member_of(&state->member[i]);
         digest = XXH3_64bits_withSeed(&member, sizes.member, digest);
     }
-    for (uint32_t p = 0; p < state->places; p++)
-        digest = XXH3_64bits_withSeed(chain, chain_write(state, p, chain), digest);
+    for (uint32_t p = 0; p < state->places; p++) {
+        uint8_t *to = out != NULL ? *out : chain;
+        const size_t bytes = chain_write(state, sizes, p, to);
+        digest = XXH3_64bits_withSeed(to, bytes, digest);
+        if (out != NULL)
+            *out += bytes;
+    }
     for (uint16_t i = 0; i < state->classes; i++) {
         const struct image_class class = class_of(state, i);
         digest = XXH3_64bits_withSeed(&class, sizes.class, digest);
@@ -191,20 +197,24 @@ uint64_t state_digest(const struct state *state)
     return state_accounts_digest(state, digest);
 }
 
+uint64_t state_digest(const struct state *state)
+{
+    return digest_of(state, NULL);
+}
+
 void state_image_write(const struct state *state, uint8_t *out)
 {
     struct image_head head = head_of(state);
     const struct image_sizes sizes = image_sizes_of(head.version);
-    head.digest = state_digest(state);
-    memcpy(out, &head, sizes.head);
+    uint8_t *const image = out;
     out += sizes.head;
     for (uint16_t i = 0; i < state->slots; i++) {
         struct image_member member = member_of(&state->member[i]);
         memcpy(out, &member, sizes.member);
         out += sizes.member;
     }
-    for (uint32_t p = 0; p < state->places; p++)
-        out += chain_write(state, p, out);
+    head.digest = digest_of(state, &out);
+    memcpy(image, &head, sizes.head);
     for (uint16_t i = 0; i < state->classes; i++, out += sizes.class) {
         const struct image_class class = class_of(state, i);
         memcpy(out, &class, sizes.class);

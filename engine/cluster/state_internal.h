@@ -146,6 +146,8 @@ void state_find_ranges(struct state *state);
 bool state_division_sound(const struct state *state);
 void state_apply_steps(
     struct state *state, const struct command_steps *steps, struct state_result *result);
+void state_apply_batch(
+    struct state *state, const struct command_batch *batch, struct state_result *result);
 void state_apply_logs(
     struct state *state, const struct command_logs *logs, struct state_result *result);
 void state_apply_order(

@@ -127,13 +127,15 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
     if (command_type(entry->data) == COMMAND_DIVIDE && m->state.places != places)
         divide_applied(m);
     m->counters.commands++;
+    long_task_runs(m);
     files_applied(m);
     lag_applied(m, false);
     readiness_applied(m, false);
     events_applied(m);
     m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
-    /* Only these change which members there are. A large cluster has many more of the others. */
     const uint8_t type = command_type(entry->data);
+    timers_follow_state(m, type == COMMAND_BUCKET || type == COMMAND_CLASS);
+    /* Only these change which members there are. A large cluster has many more of the others. */
     if (m->state.epoch != epoch &&
         (type == COMMAND_ADD || type == COMMAND_REMOVE || type == COMMAND_MOVE ||
             type == COMMAND_LOCATE || type == COMMAND_CLAIM)) {
@@ -144,7 +146,8 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         levels_dismiss_older(m);
     /* Not after steps of chains: there are so many that no client could fetch all pieces of one
      * text. */
-    if (type != COMMAND_STEPS && type != COMMAND_LOGS && type != COMMAND_DIVIDE)
+    if (type != COMMAND_STEPS && type != COMMAND_LOGS && type != COMMAND_BATCH &&
+        type != COMMAND_DIVIDE)
         info_status_outdated(m);
     if (m->leader.leading)
         operator_applied(m, entry->index);
@@ -204,6 +207,8 @@ static void install(struct membership *m, const struct raft_install *install)
     lag_applied(m, true);
     readiness_applied(m, true);
     events_applied(m);
+    timers_follow_state(m, true);
+    long_task_runs(m);
     m->consensus.applied = install->index;
     m->consensus.has_state = true;
     peers_update(m);
@@ -296,7 +301,7 @@ void consensus_poll(struct membership *m)
         (void)consensus_event(m, &event);
     }
     if (m->consensus.phase != PHASE_FAILED && m->state.formed &&
-        raft_snapshot_wanted(m->consensus.raft)) {
+        raft_snapshot_wanted(m->consensus.raft) && long_task_may_run(m)) {
         struct raft_event event = {.kind = RAFT_EVENT_SNAPSHOT_MADE,
             .index = m->consensus.applied,
             .data = m->consensus.image,

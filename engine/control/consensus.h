@@ -71,6 +71,11 @@ struct heartbeat {
     uint64_t reports_seen; /* a sum that changes when a worker's reports do */
     bool reports_open;     /* the cluster state still waits for one of them */
     bool is_up;            /* this incarnation was up at the last step */
+    uint16_t *told;        /* [places] a tag of the chain's facts that were sent last; 0: none */
+    uint64_t told_ns;      /* when those were cleared, so that all facts are repeated */
+    uint64_t told_term;    /* Raft's term at that time */
+    bool has_untold;       /* the last report was cut short */
+    uint32_t next_kept;    /* the place with which the list of recovered logs goes on */
     uint64_t kept_at_ns;   /* when to report again what this node's disk kept */
     struct usage_timer usage;
     uint64_t kept_to; /* changes whenever that is due at once: see kept_is_due */

@@ -146,11 +146,14 @@ uint64_t control_step(struct control *control, uint64_t now_ns)
 {
     control->now_ns = monotonic_from(&control->clock, now_ns);
     membership_clock(control->membership, now_ns);
+    struct long_tasks *long_tasks = &control->membership->long_tasks;
+    *long_tasks = (struct long_tasks){0};
     bool more = control_receive(control);
     const uint64_t wake = membership_step(control->membership);
-    control_publish(control);
+    if (!long_tasks->has_run)
+        control_publish(control);
     control_retire(control);
-    more |= lag_has_adopted(control->membership);
+    more |= lag_has_adopted(control->membership) || long_tasks->has_waiting;
     return more || control_swapping(control) ? now_ns : monotonic_to(&control->clock, wake);
 }
 

@@ -63,11 +63,16 @@ static void heartbeat_send(struct membership *m, const struct peer *leader)
 
 /* ---- reports ---- */
 
+/* Of one step. More could fill a mailbox, and crowd out Raft. */
+#define REPORT_FACTS_MAX (32 * WIRE_FACTS_MAX)
+#define KEPT_PLACES_MAX  2048u   /* that one part of the list of recovered logs covers */
+#define KEPT_PAUSE_NS    250000u /* between two parts, in which the leader reads one */
+
 struct reporting {
     struct membership *m;
     const struct peer *leader; /* NULL: this node */
     uint32_t facts;
-    bool any;
+    uint32_t total; /* in all packets of this step */
     struct WIRE_PACKED {
         struct wire_report head;
         struct wire_fact fact[WIRE_FACTS_MAX];
@@ -89,7 +94,7 @@ static void reporting_flush(struct reporting *reporting)
 
 static void reporting_add(struct reporting *reporting, const struct wire_fact *fact)
 {
-    reporting->any = true;
+    reporting->total++;
     if (reporting->leader == NULL) {
         leader_note_fact(reporting->m, own_id(reporting->m), fact);
         return;
@@ -99,41 +104,69 @@ static void reporting_add(struct reporting *reporting, const struct wire_fact *f
     reporting->out.fact[reporting->facts++] = *fact;
 }
 
-/* Reports only what the cluster state still waits for. */
-static void report_vnode(struct reporting *reporting, const struct shared_report *report)
+/* Returns a bit for each enum wire_fact_what of a vnode that the cluster state still waits for. */
+static uint64_t awaited_facts(
+    const struct state *state, uint32_t place, const struct shared_report *report, uint16_t gone)
+{
+    const struct state_chain *chain = &state->chain[place];
+    uint64_t facts = 0;
+    if (__atomic_load_n(&report->caught_up, __ATOMIC_ACQUIRE) == chain->epoch &&
+        (chain->joined != 0 || state_is_paused(state, place)))
+        facts |= UINT64_C(1) << WIRE_FACT_CAUGHT_UP;
+    if (gone != 0 && __atomic_load_n(&report->cleared, __ATOMIC_ACQUIRE) == gone)
+        facts |= UINT64_C(1) << WIRE_FACT_CLEARED;
+    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch)
+        facts |= UINT64_C(1) << WIRE_FACT_DIFFERS;
+    if (__atomic_load_n(&report->gave_up, __ATOMIC_ACQUIRE) == chain->epoch && chain->leaver != 0)
+        facts |= UINT64_C(1) << WIRE_FACT_GAVE_UP;
+    return facts;
+}
+
+/* When a member returns, thousands of vnodes report one after the other. Facts that were sent
+ * already therefore only fill up the first packet, until it is time to repeat them all. */
+static void report_vnode(
+    struct reporting *reporting, const struct shared_report *report, uint16_t gone)
 {
     const struct state *state = &reporting->m->state;
-    uint64_t partition = __atomic_load_n(&report->place, __ATOMIC_ACQUIRE);
-    uint64_t name = __atomic_load_n(&report->name, __ATOMIC_ACQUIRE);
-    uint64_t caught_up = __atomic_load_n(&report->caught_up, __ATOMIC_ACQUIRE);
-    uint64_t gave_up = __atomic_load_n(&report->gave_up, __ATOMIC_ACQUIRE);
-    if (partition != SHARED_NO_PLACE)
-        partition = state_place_of(state, (uint32_t)name);
-    if (partition >= state->places)
+    struct heartbeat *heartbeat = &reporting->m->heartbeat;
+    if (__atomic_load_n(&report->place, __ATOMIC_ACQUIRE) == SHARED_NO_PLACE)
         return;
-    const struct state_chain *chain = &state->chain[partition];
-    struct wire_fact fact = {
-        .partition = state_name_of(state, (uint32_t)partition), .chain_epoch = chain->epoch};
-    if (caught_up == chain->epoch &&
-        (chain->joined != 0 || state_is_paused(state, (uint32_t)partition))) {
-        fact.what = WIRE_FACT_CAUGHT_UP;
-        reporting_add(reporting, &fact);
+    const uint32_t name = (uint32_t)__atomic_load_n(&report->name, __ATOMIC_ACQUIRE);
+    const uint32_t place = state_place_of(state, name);
+    uint64_t facts = place < state->places ? awaited_facts(state, place, report, gone) : 0;
+    /* A slot that has got another vnode meanwhile may have the facts of that one. */
+    if (facts == 0 || __atomic_load_n(&report->name, __ATOMIC_ACQUIRE) != name)
+        return;
+    const uint64_t epoch = state->chain[place].epoch;
+    const uint16_t tag = (uint16_t)(epoch << 3 | (unsigned)__builtin_popcountll(facts));
+    if (heartbeat->told[place] == tag && reporting->total >= WIRE_FACTS_MAX)
+        return;
+    if (reporting->total >= REPORT_FACTS_MAX) {
+        heartbeat->has_untold = true;
+        return;
     }
-    const uint16_t gone = buckets_first_removed(reporting->m);
-    if (gone != 0 && __atomic_load_n(&report->cleared, __ATOMIC_ACQUIRE) == gone) {
-        fact.what = WIRE_FACT_CLEARED;
-        fact.worker = gone;
-        reporting_add(reporting, &fact);
-        fact.worker = 0;
+    heartbeat->told[place] = tag;
+    for (; facts != 0; facts &= facts - 1) {
+        const uint8_t what = (uint8_t)__builtin_ctzll(facts);
+        reporting_add(reporting, &(struct wire_fact){.partition = name,
+                                     .what = what,
+                                     .worker = what == WIRE_FACT_CLEARED ? gone : 0,
+                                     .chain_epoch = epoch});
     }
-    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch) {
-        fact.what = WIRE_FACT_DIFFERS;
-        reporting_add(reporting, &fact);
-    }
-    if (gave_up == chain->epoch && chain->leaver != 0) {
-        fact.what = WIRE_FACT_GAVE_UP;
-        reporting_add(reporting, &fact);
-    }
+}
+
+/* A report may be lost, and a new leader knows none. */
+static void repeat_if_due(struct membership *m)
+{
+    struct heartbeat *heartbeat = &m->heartbeat;
+    const uint64_t every_ns = later_of(lease_length_heartbeat_ns(m) / 2, ring_cost_ns(m) / 4);
+    const uint64_t term = raft_term(m->consensus.raft);
+    if (heartbeat->told_term == term &&
+        (heartbeat->has_untold || membership_now(m) - heartbeat->told_ns < every_ns))
+        return;
+    memset(heartbeat->told, 0, sizeof *heartbeat->told * m->state.places);
+    heartbeat->told_ns = membership_now(m);
+    heartbeat->told_term = term;
 }
 
 static void report_large(struct reporting *reporting)
@@ -170,13 +203,23 @@ static void report_copies(struct membership *m, const struct peer *leader)
     }
 }
 
-/* Continues the reports of the chains of which this node is a former member. */
-static void report_held(struct membership *m, const struct peer *leader)
+/* A number that changes when the leader needs all reports of a former member again. */
+static uint64_t held_occasion(const struct membership *m)
+{
+    return m->ring.adopted + raft_term(m->consensus.raft);
+}
+
+/* Continues the reports of the chains of which this node is a former member. Returns true if the
+ * next step has to go on with them. */
+static bool report_held(struct membership *m, const struct peer *leader)
 {
     struct reporting reporting = {.m = m, .leader = leader};
     struct held_batch batch;
+    if (m->stale.next_held == 0)
+        m->stale.held_begun = held_occasion(m);
     held_collect(m, &batch);
-    m->stale.held_epoch = m->ring.adopted;
+    if (m->stale.next_held == 0)
+        m->stale.held_listed = m->stale.held_begun;
     for (uint32_t i = 0; i < batch.count; i++) {
         if (reporting.facts + HELD_FACTS > WIRE_FACTS_MAX)
             reporting_flush(&reporting);
@@ -187,6 +230,7 @@ static void report_held(struct membership *m, const struct peer *leader)
             recovered_note_held(m, own_id(m), fact);
     }
     reporting_flush(&reporting);
+    return batch.count != 0 && m->stale.held_listed != held_occasion(m);
 }
 
 /* True if it is time to report this node's recovered logs and stale copies: at once to a new
@@ -201,14 +245,39 @@ static bool kept_is_due(struct membership *m, const struct peer *leader)
         return false;
     if (m->heartbeat.kept_to != to) {
         m->heartbeat.kept_to = to;
+        m->heartbeat.next_kept = 0;
         m->heartbeat.kept_at_ns = membership_now(m);
     }
-    return membership_now(m) >= m->heartbeat.kept_at_ns;
+    return m->heartbeat.next_kept == 0 && membership_now(m) >= m->heartbeat.kept_at_ns;
+}
+
+/* Continues the list of this node's recovered logs. A long one comes in parts. */
+static void report_kept_logs(struct reporting *reporting)
+{
+    struct membership *m = reporting->m;
+    const uint32_t before = reporting->total;
+    uint32_t p = m->heartbeat.next_kept;
+    const uint32_t end = (uint32_t)earlier(m->state.places, p + KEPT_PLACES_MAX);
+    for (; p < end && reporting->total - before < REPORT_FACTS_MAX; p++) {
+        struct wire_fact kept[KEPT_FACTS_MAX];
+        const unsigned count = kept_logs_facts(m, p, kept);
+        for (unsigned i = 0; i < count; i++)
+            reporting_add(reporting, &kept[i]);
+    }
+    const bool is_whole = p >= m->state.places;
+    m->heartbeat.next_kept = is_whole ? 0 : p;
+    m->heartbeat.kept_at_ns =
+        membership_now(m) +
+        (is_whole ? later_of(RARE_HEARTBEATS * m->config.heartbeat_ns, 4 * ring_cost_ns(m))
+                  : KEPT_PAUSE_NS);
 }
 
 static void report(struct membership *m, const struct peer *leader)
 {
     struct reporting reporting = {.m = m, .leader = leader};
+    const uint16_t gone = buckets_first_removed(m);
+    repeat_if_due(m);
+    m->heartbeat.has_untold = false;
     if (leave_is_final(m))
         reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_STOPPING});
     if (settings_are_prepared(m))
@@ -224,12 +293,12 @@ static void report(struct membership *m, const struct peer *leader)
             reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_SCANNED,
                                           .partition = (uint32_t)(scanned - 1)});
         for (uint32_t i = 0; i < worker->report_count; i++)
-            report_vnode(&reporting, &worker->report[i]);
+            report_vnode(&reporting, &worker->report[i], gone);
     }
     struct wire_fact fact;
     if (divide_own_fact(m, &fact))
         reporting_add(&reporting, &fact);
-    m->heartbeat.reports_open = reporting.any;
+    m->heartbeat.reports_open = reporting.total != 0;
     if (kept_is_due(m, leader)) {
         fact = (struct wire_fact){.what = WIRE_FACT_PLACES, .partition = m->state.places_max};
         if (divide_has_more_places(m))
@@ -238,13 +307,7 @@ static void report(struct membership *m, const struct peer *leader)
             report_large(&reporting);
         if (stale_worker_facts(m) != 0)
             report_workers_of_copies(&reporting);
-        m->heartbeat.kept_at_ns = membership_now(m) + RARE_HEARTBEATS * m->config.heartbeat_ns;
-        for (uint32_t p = 0; p < m->state.places; p++) {
-            struct wire_fact kept[KEPT_FACTS_MAX];
-            const unsigned count = kept_logs_facts(m, p, kept);
-            for (unsigned i = 0; i < count; i++)
-                reporting_add(&reporting, &kept[i]);
-        }
+        report_kept_logs(&reporting);
     }
     reporting_flush(&reporting);
 }
@@ -294,7 +357,7 @@ uint64_t heartbeat_step(struct membership *m)
     const bool was_up = m->heartbeat.is_up;
     m->heartbeat.is_up = own_incarnation_is_up(m);
     bool due = membership_now(m) >= m->heartbeat.due_ns || (m->heartbeat.is_up && !was_up);
-    bool moved = reports_moved(m);
+    bool moved = reports_moved(m) || m->heartbeat.has_untold;
     m->heartbeat.reports_open |= moved;
     if (due) {
         m->heartbeat.sent_ns = membership_now(m);
@@ -308,13 +371,22 @@ uint64_t heartbeat_step(struct membership *m)
         files_report(m, m->leader.leading ? NULL : leader);
     if (due && stale_survey_follow(m))
         report_copies(m, m->leader.leading ? NULL : leader);
-    if (m->ring.has_held_copies && (due || m->stale.held_epoch != m->ring.adopted))
-        report_held(m, m->leader.leading ? NULL : leader);
+    const bool holds_more = m->ring.has_held_copies &&
+                            (due || m->stale.held_listed != held_occasion(m)) &&
+                            report_held(m, m->leader.leading ? NULL : leader);
     quotas_report(m, m->leader.leading ? NULL : leader);
     bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
     if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_final(m) ||
                               settings_are_prepared(m)))) &&
         m->state.formed)
         report(m, m->leader.leading ? NULL : leader);
-    return m->heartbeat.due_ns;
+    if (m->heartbeat.next_kept != 0 && membership_now(m) >= m->heartbeat.kept_at_ns) {
+        struct reporting reporting = {.m = m, .leader = m->leader.leading ? NULL : leader};
+        report_kept_logs(&reporting);
+        reporting_flush(&reporting);
+    }
+    if (m->heartbeat.has_untold || holds_more)
+        return membership_now(m);
+    return earlier(
+        m->heartbeat.due_ns, m->heartbeat.next_kept != 0 ? m->heartbeat.kept_at_ns : UINT64_MAX);
 }

@@ -75,6 +75,7 @@ static void take(struct membership *m, struct arena *arena)
     lease_book_create(&m->leader.leases, arena, &lease, members);
     m->peers.capacity = (uint16_t)(members + spec->members);
     m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.isolated_ns = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.prepared = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.forced = ARENA_ARRAY(arena, bool, members);
@@ -102,7 +103,10 @@ static void take(struct membership *m, struct arena *arena)
     m->capacity.member = ARENA_ARRAY(arena, struct quota_fit_member, members);
     m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
     m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
-    m->leader.order.chain = ARENA_ARRAY(arena, struct order_chain, places);
+    m->plan.slice = PLAN_SLICE;
+    m->leader.order.held_ns = ARENA_ARRAY(arena, uint64_t, places);
+    m->leader.report = ARENA_ARRAY(arena, struct chain_report, places);
+    m->heartbeat.told = ARENA_ARRAY(arena, uint16_t, places);
     m->plan.blocks = ARENA_ARRAY(arena, uint32_t, places);
     m->leader.cleared = ARENA_ARRAY(arena, uint16_t, places);
     m->plan.scratch = arena_take(arena, plan_scratch_bytes(places, members));

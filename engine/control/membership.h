@@ -19,6 +19,7 @@
 #include "engine/control/lag.h"
 #include "engine/control/leader/types.h"
 #include "engine/control/levels.h"
+#include "engine/control/long_tasks.h"
 #include "engine/control/stale.h"
 
 /* Where the host keeps Raft's log, term and vote. Without a store, a member that restarts has
@@ -125,6 +126,7 @@ struct membership {
     struct stale_survey stale;
     struct lag lag;
     struct ring_source ring;
+    struct long_tasks long_tasks;
     struct info_text status, transfers;
     struct progress *progress;
     struct readiness *readiness;

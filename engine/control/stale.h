@@ -29,9 +29,11 @@ struct stale_survey {
     uint64_t
         subject;    /* a hash of the chains that wait and the members that are up; 0: none waits */
     uint64_t epoch; /* at which the subject began. Pages of older rings do not count */
-    uint32_t next_page;  /* the partition with which this member's list goes on */
-    uint32_t next_held;  /* the place with which its reports as a former member go on */
-    uint64_t held_epoch; /* of the ring that its workers had at the last such report */
+    uint32_t next_page; /* the partition with which this member's list goes on */
+    uint32_t next_held; /* the place with which its reports as a former member go on */
+    /* A number for the ring and the leader when that list last began, and for the last whole one.
+     */
+    uint64_t held_begun, held_listed;
     /* The leader. */
     uint32_t *covered;            /* by slot: the member has listed all partitions below this one */
     struct surveyed_copy *newest; /* [places] */

@@ -8,6 +8,7 @@ cluster_groups = [
   'kept', 'large', 'leases', 'ledger', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'missing_files', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'policy', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
   'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'top', 'transfers', 'wait', 'watch', 'watch_gap',
   'abandoned', 'ring_fetch', 'short_lived',
+  'many_chains',
   'divide_size', 'holders', 'lagging', 'reorder', 'stale', 'witness', 'workers',
 ]
 cluster_sources = []
@@ -17,7 +18,7 @@ endforeach
 test_cluster = executable('test-cluster', cluster_sources, dependencies: [cluster_world_dep, group_dep])
 foreach name : cluster_groups
   test('cluster-' + name, test_cluster, args: name, timeout: name == 'damage' ? 300 : 120,
-    suite: ['cluster'] + (name in ['compaction', 'damage', 'delta', 'limits', 'live'] ? ['slow'] : []))
+    suite: ['cluster'] + (name in ['compaction', 'damage', 'delta', 'limits', 'live', 'many_chains'] ? ['slow'] : []))
 endforeach
 test('cluster-short_lived-full', test_cluster, args: ['short_lived', 'full'], suite: ['cluster', 'long'], timeout: 600)
 test('cluster-background', executable('test-background', 'background_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
@@ -70,7 +71,10 @@ if cc.has_header('valgrind/callgrind.h')
       depends: bench_shipped, suite: ['bench', 'guard', 'counted'], timeout: 300)
   endif
   cluster_steps = executable('steps', 'steps.c', c_args: '-D_GNU_SOURCE', dependencies: [program_dep, cluster_world_dep])
+  control_steps = executable('control-steps', 'control_steps.c', dependencies: cluster_world_dep)
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+    test('bench-control-steps', files('../../bench/control-steps'), args: meson.project_build_root(), depends: control_steps,
+      suite: ['bench', 'guard'], timeout: 300)
     test('bench-steps', files('../../bench/steps'), args: ['--check', meson.project_build_root()], depends: cluster_steps,
       suite: ['bench', 'guard'], timeout: 300)
   endif

@@ -355,7 +355,7 @@ static void a_late_report_changes_nothing(void **state)
     leader_note_fact(leader, scene.head, &late);
     late.what = WIRE_FACT_DIFFERS;
     leader_note_fact(leader, scene.head, &late);
-    assert_int_equal(leader->leader.facts, 0);
+    assert_int_equal(leader->leader.reported.ready, 0);
     world_run(scene.world, 10 * MS);
     end(&scene, "old");
 }

@@ -58,6 +58,7 @@ void begin_as(uint16_t self)
     m->consensus.phase = PHASE_RUNNING;
     m->leader.leading = self == A;
     m->leader.has_logs = true;
+    m->plan.slice = PLAN_SLICE;
     m->lag.election = (struct lag_election){.term = around.term, .leader = around.leader};
     state->formed = state->claimed = true;
     state->level = LEVEL_0_6;

@@ -15,7 +15,6 @@ static void begin(void)
 {
     begin_as(A);
     set_chain("A/B");
-    holders_begin(m);
     report = m->leader.recovered;
     *report = sound_copy_of_b();
 }
@@ -57,7 +56,7 @@ static void without_a_sound_copy_it_is_struck_off(void **unused)
 
 static void wait_long(void)
 {
-    (void)holders_propose(m);
+    holders_follow_state(m);
     pass(AWAY_NS);
 }
 
@@ -75,7 +74,7 @@ static void it_is_awaited_for_data_away_or_for_a_whole_split(void **unused)
 static bool looks_again(void)
 {
     (void)holders_propose(m);
-    return m->leader.decided.holders != leader_inputs(m);
+    return m->leader.decided.holders != leader_inputs(m) || m->leader.holders_ns != UINT64_MAX;
 }
 
 static void the_leader_looks_only_while_something_may_follow(void **unused)
@@ -86,7 +85,8 @@ static void the_leader_looks_only_while_something_may_follow(void **unused)
     CASE(isolate(B), member[B].disk = 0, looks_again());
     CASE(isolate(B), split_chain(), looks_again());
     CASE(set_chain("AB"), split_chain(), !looks_again());
-    CASE(m->leader.decided.holders = leader_inputs(m), waits());
+    CASE(m->leader.decided.holders = leader_inputs(m), proposes(COMMAND_JOIN, B));
+    THEN(m->leader.holders_ns = UINT64_MAX, waits());
     THEN(leader_note_input(m), proposes(COMMAND_JOIN, B));
 }
 
@@ -98,7 +98,10 @@ static void the_command_fits_its_limit_and_the_level(void **unused)
         add_chain("A/B");
         report[place * state->stride] = sound_copy_of_b();
     }
-    THEN(holders_propose(m) && around.proposed.logs.head.count == COMMAND_LOGS_MAX);
+    THEN(state->level = LEVEL_0_6,
+        holders_propose(m) && command_type(&around.proposed) == COMMAND_BATCH);
+    THEN(state->level = LEVEL_0_5,
+        holders_propose(m) && around.proposed.logs.head.count == COMMAND_LOGS_MAX);
     CASE(set_chain("b"), state->level = LEVEL_0_3 - 1, holders_propose(m));
     THEN(command_type(&around.proposed) == COMMAND_STEPS);
 }

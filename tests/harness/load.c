@@ -275,7 +275,7 @@ static void client_create(struct load *load, struct client *client, unsigned num
         plan.rate = 1e9 / (double)config->every_ns;
         plan.calls = UINT64_MAX;
         core.seeds = 2;
-        core.partitions_max = 256;
+        core.partitions_max = world_ring(load->world)->partitions > 256 ? 4096 : 256;
         core.large = 1;
         core.spread_reads = true;
     } else {

@@ -76,7 +76,10 @@ static uint64_t growth_since_0_5(const struct node_config *engine, const struct 
     const uint64_t doubts = (17u << 10) + UINT64_C(24) * engine->vnodes_max;
     const uint64_t worker =
         192 + 40 * links_of_worker(engine) + UINT64_C(4) * engine->members_max + doubts;
-    return (28u << 10) + UINT64_C(1520) * engine->members_max + shape->workers * worker;
+    /* With more partitions than these, the plan's scratch memory has shrunk by as much. */
+    const uint64_t places = node_places(engine), few = UINT64_C(16) * engine->members_max;
+    const uint64_t reports = (2u << 10) + 18 * (places < few ? places : few);
+    return (28u << 10) + reports + UINT64_C(1520) * engine->members_max + shape->workers * worker;
 }
 
 static uint64_t growth_in_allowances(const struct host_config *config,

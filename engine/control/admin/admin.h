@@ -97,11 +97,12 @@ bool divide_request_answered(struct membership *m, const struct operator_request
 
 /* Allocates the leader's records. */
 void staged_create(struct membership *m, struct arena *arena, uint32_t partitions);
-/* Plans what a commit of the staged changes would do now: m->staged. */
-void staged_update(struct membership *m);
+/* Plans what a commit of the staged changes would do now: m->staged. Returns false if that
+ * takes more slices: ask again. */
+bool staged_update(struct membership *m);
 enum staged_answer {
     STAGED_PROPOSED,
-    STAGED_LATER,     /* another command is under way: ask again */
+    STAGED_LATER,     /* another command, or the plan, is under way: ask again */
     STAGED_COMMITTED, /* that plan was committed already */
     STAGED_OTHER,     /* the plan is another one by now */
     STAGED_FAULT,     /* m->staged.fault */

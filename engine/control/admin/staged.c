@@ -121,15 +121,20 @@ static uint32_t number_of(const struct membership *m)
     return number != 0 ? number : 1;
 }
 
-void staged_update(struct membership *m)
+bool staged_update(struct membership *m)
 {
     struct staged_plan *plan = &m->staged;
     for (uint16_t i = 0; i < m->state.slots; i++)
         plan->member[i] = state_member_committed(&m->state.member[i]);
-    plan->target_members = leader_target_of(m, plan->member, plan->target, &plan->report);
+    const uint64_t members = leader_target_of(m, plan->member, plan->target, &plan->report);
+    plan->number = 0;
+    if (members == TARGET_LATER)
+        return false;
+    plan->target_members = members;
     plan->usable = m->plan.usable;
     look_for_faults(m, plan->target_members != 0);
     plan->number = plan->target_members != 0 ? number_of(m) : 0;
+    return true;
 }
 
 /* ---- the commit ---- */
@@ -154,9 +159,8 @@ enum staged_answer staged_commit(struct membership *m, uint32_t number, bool for
 {
     if (number != 0 && number == m->state.committed && !staged_any(&m->state))
         return STAGED_COMMITTED;
-    if (m->consensus.inflight != 0)
+    if (m->consensus.inflight != 0 || !staged_update(m))
         return STAGED_LATER;
-    staged_update(m);
     if (m->staged.fault != NULL && !(forces && m->staged.may_force))
         return STAGED_FAULT;
     if (number != m->staged.number)
@@ -164,6 +168,7 @@ enum staged_answer staged_commit(struct membership *m, uint32_t number, bool for
     const struct command_member commit = command_member(COMMAND_PLAN, number, COMMAND_PLAN_COMMIT);
     if (!consensus_propose(m, &commit))
         return STAGED_LATER;
+    m->plan.round.stage = ROUND_NONE; /* it was for the old target */
     memcpy(m->plan.target, m->staged.target, sizeof *m->plan.target * m->state.places);
     m->plan.target_members = m->staged.target_members;
     m->plan.shown = target_is_complete(m) ? m->staged.usable : (struct plan_usable){0};

@@ -238,7 +238,7 @@ bool capacity_update(struct membership *m)
 {
     struct capacity *capacity = &m->capacity;
     struct leader_decided *decided = &m->leader.decided;
-    if (decided->capacity != leader_inputs_and_answers(m) || decided->plan != leader_inputs(m)) {
+    if (decided->capacity != leader_inputs_and_answers(m) || !capacity->known) {
         capacity->known = capacity_compute(m, m->state.member);
         decided->capacity = leader_inputs_and_answers(m);
     }
@@ -263,6 +263,14 @@ uint32_t capacity_vnodes(
         return shares_of(m, class->number)[slot] + spare;
     const uint32_t quota = what == CAPACITY_STEPS ? current : quota_aim(current, capacity->fits);
     return quota_fit_capacity(member, class->partitions, quota) + spare;
+}
+
+void capacity_tell_plan(
+    struct membership *m, const struct ring_class *class, enum capacity_purpose what)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state != STATE_FREE)
+            m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
 }
 
 bool capacity_is_known(struct membership *m)
@@ -419,6 +427,10 @@ static struct quota_facts facts_of(struct membership *m)
     /* A worker that recovered more vnodes than its share may lack memory for their quotas. */
     const bool beyond = capacity->now < current;
     const uint32_t fits = beyond && capacity->now < capacity->fits ? capacity->now : capacity->fits;
+    /* The wait is for members to return, and may have begun under an earlier leader. */
+    if (fits < current && capacity->lacks_ns == 0 &&
+        timers_last_departure_ns(m) < m->leader.since_ns)
+        capacity->lacks_ns = timers_last_departure_ns(m);
     note_since(m, &capacity->lacks_ns, fits < current);
     return (struct quota_facts){.current = current,
         .fits = fits,

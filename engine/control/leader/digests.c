@@ -10,7 +10,7 @@
  *     | DIFFERS to the minority -->  | the member records that on its disk
  *     | <-------- REPORT: DIFFERS    | repeated to whoever leads, until it has left the chain
  *
- * The report becomes the step LEAVER (leader_chains.c), and the plan lets the member join again.
+ * The report becomes the step LEAVER (chain_reports.c), and the plan lets the member join again.
  *
  * Chains become due one after the other, by the time of day: a new leader continues where the last
  * one stopped. A worker takes part in one comparison at a time.

@@ -96,13 +96,13 @@ void divide_applied(struct membership *m)
     const uint32_t place = class->first + class->partitions - 1;
     struct leader *leader = &m->leader;
     insert_row(leader->cleared, sizeof *leader->cleared, place, state->places);
-    insert_row(leader->order.chain, sizeof *leader->order.chain, place, state->places);
+    insert_row(leader->order.held_ns, sizeof *leader->order.held_ns, place, state->places);
+    insert_row(leader->report, sizeof *leader->report, place, state->places);
     insert_row(leader->awaited_ns, sizeof *leader->awaited_ns, place, state->places);
     insert_row(leader->recovered, state->stride * sizeof *leader->recovered, place, state->places);
     digests_insert_place(m, place);
     if (class->number == 0)
         quotas_note_child(m, place);
-    leader->facts = 0; /* members repeat them */
     leader->division = (struct leader_division){.placed_epoch = state->epoch};
     m->plan.target_members = m->plan.shown.members = 0;
 }

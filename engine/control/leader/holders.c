@@ -8,18 +8,11 @@
  * A former member may be up and still unable to join, for example for lack of memory. After
  * data_away, a chain that has enough members goes on without it, and any other is left to the plan.
  */
-#include <string.h>
-
 #include "engine/control/leader/leader.h"
 
 #define OVERDUE UINT64_MAX /* in leader.awaited_ns */
 
 static const uint8_t unfit_to_join = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED | WIRE_KEPT_AHEAD;
-
-void holders_begin(struct membership *m)
-{
-    memset(m->leader.awaited_ns, 0, sizeof *m->leader.awaited_ns * m->state.places_max);
-}
 
 /* The slot of a former member that is to join a chain that serves, or STATE_NO_SLOT. */
 static uint16_t first_awaited(const struct state *state, uint32_t place)
@@ -29,6 +22,13 @@ static uint16_t first_awaited(const struct state *state, uint32_t place)
         if (state_awaits_former(state, former->slot[i]) && state_full_up(state, place) > 0)
             return former->slot[i];
     return STATE_NO_SLOT;
+}
+
+void holders_follow_state(struct membership *m)
+{
+    for (uint32_t p = 0; p < m->state.places; p++)
+        note_since(m, &m->leader.awaited_ns[p],
+            m->state.chain[p].former.count != 0 && first_awaited(&m->state, p) != STATE_NO_SLOT);
 }
 
 bool holders_go_first(const struct membership *m, uint32_t place)
@@ -49,7 +49,6 @@ uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot
 static void update_wait(struct membership *m, uint32_t place)
 {
     uint64_t *since_ns = &m->leader.awaited_ns[place];
-    note_since(m, since_ns, first_awaited(&m->state, place) != STATE_NO_SLOT);
     if (*since_ns == 0 || *since_ns == OVERDUE ||
         membership_now(m) - *since_ns < m->config.data_away_ns)
         return;
@@ -98,30 +97,38 @@ static struct continuation next_step(struct membership *m, uint32_t place)
     return state_full_up(&m->state, place) > 0 ? rejoin(m, place) : revive_decide(m, place);
 }
 
+/* A quick test for the usual chain, which needs none of these steps. */
+static bool is_in_order(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    return chain->former.count == 0 && chain->resumed.epoch == 0 && chain->length != 0 &&
+           state_serves(state, place, 0);
+}
+
 bool holders_propose(struct membership *m)
 {
-    if (m->leader.decided.holders == leader_inputs(m))
+    if (m->leader.decided.holders == leader_inputs(m) && membership_now(m) < m->leader.holders_ns)
         return false;
-    struct steps steps = {.m = m};
-    struct command_logs logs = {.epoch = m->state.epoch};
+    struct steps steps = {.m = m, .of = m->state.level >= LEVEL_0_3 ? COMMAND_LOGS : COMMAND_STEPS};
     bool is_any_awaited = false;
-    for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_LOGS_MAX; p++) {
+    for (uint32_t p = 0; p < m->state.places && !steps.is_full; p++) {
+        if (is_in_order(&m->state, p))
+            continue;
         update_wait(m, p);
         is_any_awaited |= holders_go_first(m, p) ||
                           (m->state.chain[p].former.count > 0 && state_is_halving(&m->state, p));
         const struct continuation next = next_step(m, p);
         if (next.step == CONTINUATION_WAITS)
             continue;
-        logs.log[steps.count].last = next.with.number;
-        steps_add(&steps, next.step, p, next.with.slot, next.with.worker);
+        (void)steps_append(&steps, (struct batch_step){.place = (uint16_t)p,
+                                       .type = next.step,
+                                       .slot = next.with.slot,
+                                       .worker = next.with.worker,
+                                       .value = next.with.number});
     }
     /* The wait for a former member also ends with time. */
-    if (steps.count == 0 && !is_any_awaited)
+    m->leader.holders_ns = is_any_awaited ? membership_now(m) + ring_cost_ns(m) : UINT64_MAX;
+    if (steps.count == 0)
         m->leader.decided.holders = leader_inputs(m);
-    if (steps.count == 0 || m->state.level < LEVEL_0_3)
-        return steps_propose(&steps);
-    logs.head = command_head(COMMAND_LOGS, steps.count);
-    for (unsigned i = 0; i < steps.count; i++)
-        logs.log[i].step = ((const struct command_steps *)steps.command)->step[i];
-    return consensus_propose(m, &logs);
+    return steps_propose(&steps);
 }

@@ -84,12 +84,19 @@ static void count_relapse(struct membership *m, uint16_t slot)
             own->times = (uint32_t)later_of(own->times, one_more(recent_relapses(m, i)));
 }
 
-/* How long the member has to stay healthy before it is taken back. */
-static uint64_t well_for_ns(const struct membership *m, uint16_t slot)
+/* Until when a member that is healthy again has to stay so before it is taken back. A long back-off
+ * may outlast every leader. So a leader that has never seen the member's fault counts the back-off
+ * from the isolation, and only the shortest wait from its own first look. */
+static uint64_t probation_end_ns(const struct membership *m, uint16_t slot)
 {
     const bool restarts = m->state.member[slot].why == COMMAND_WHY_RESTARTS;
-    return (restarts ? m->config.restart_wait_ns : m->config.data_away_ns) *
-           back_off_factor(&m->lag.row[slot].relapses);
+    const uint64_t shortest_ns = restarts ? m->config.restart_wait_ns : m->config.data_away_ns;
+    const uint64_t well_ns = m->isolation.record[slot].well_ns,
+                   isolated_ns = m->leader.isolated_ns[slot];
+    const bool is_inherited = isolated_ns < m->leader.since_ns &&
+                              well_ns < m->leader.since_ns + m->config.data_away_ns / 2;
+    const uint64_t backed_off_ns = shortest_ns * back_off_factor(&m->lag.row[slot].relapses);
+    return later_of(well_ns + shortest_ns, (is_inherited ? isolated_ns : well_ns) + backed_off_ns);
 }
 
 /* ---- how long choices have lasted ---- */
@@ -286,7 +293,7 @@ static bool may_return(const struct membership *m, uint16_t slot)
     if (m->isolation.choice.member[slot].role == CHOICE_NEEDED)
         return m->state.member[slot].why != COMMAND_WHY_DATA ||
                membership_now(m) - well_ns >= m->config.data_away_ns / 2;
-    return membership_now(m) - well_ns >= well_for_ns(m, slot);
+    return membership_now(m) >= probation_end_ns(m, slot);
 }
 
 bool isolated_propose(struct membership *m)
@@ -325,7 +332,7 @@ void isolated_tell_why(const struct membership *m, struct text *text, uint16_t s
         return;
     const struct isolation *isolation = &m->isolation;
     const uint64_t well_ns = isolation->record[slot].well_ns;
-    const uint64_t end_ns = well_ns + well_for_ns(m, slot);
+    const uint64_t end_ns = probation_end_ns(m, slot);
     if (isolated && well_ns != 0)
         text_add_field(text,
             " back_ms=", end_ns > membership_now(m) ? (end_ns - membership_now(m)) / 1000000 : 0);

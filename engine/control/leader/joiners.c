@@ -2,6 +2,8 @@
  *
  * Makes steps of the joins that the plan has chosen, and chooses their workers.
  */
+#include <string.h>
+
 #include "engine/control/leader/leader.h"
 
 /* ---- workers ---- */
@@ -27,6 +29,23 @@ uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot,
     load->first += is_first;
     load->blocks += is_first ? 0 : joiners_blocks_at(m, place);
     return worker;
+}
+
+void joiners_count_all(struct membership *m)
+{
+    const struct state *state = &m->state;
+    memset(m->plan.load, 0, sizeof *m->plan.load * TORC_WORKERS_MAX * state->slots);
+    m->leader.decided.capacity = 0; /* it follows from the loads */
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct ring_replica *replica = state_replicas(state, p);
+        const int count = state->chain[p].length + state->chain[p].joined;
+        for (int i = 0; i < count; i++) {
+            /* The state does not know on which worker a member that restarted has its data. */
+            const bool waits = state_restarted(state, p, i);
+            joiners_count_vnode(m, p, replica[i].member,
+                waits ? recovered_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
+        }
+    }
 }
 
 /* True if `one` suits a new vnode better than `other`: it has fewer vnodes. Between equals, a head
@@ -76,6 +95,24 @@ static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot
 
 /* ---- members ---- */
 
+/* A member that returns in so many waves needs few commands, and leaves most chains undisturbed. */
+#define RETURN_WAVES 4u
+
+uint32_t joiners_returns_max(const struct membership *m)
+{
+    const struct state_transfers *set = &m->state.transfers;
+    const bool is_limited = set->count != 0 || state_transfers_paused(&m->state) ||
+                            (set->per_node != 0 && set->per_node != STATE_TRANSFERS_AUTO);
+    if (is_limited || m->state.level < LEVEL_0_6 || !has_many_chains(m))
+        return 0;
+    return m->state.places / RETURN_WAVES;
+}
+
+bool joiners_has_copy(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    return recovered_worker(m, place, slot, RECOVERED_NO_WORKER) != RECOVERED_NO_WORKER;
+}
+
 /*
  * The limits on joins are checked here, for all classes together. The plan itself gets no limits
  * below the defaults: with a small one, a step that cannot be taken yet would keep all others
@@ -90,7 +127,9 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     if (source == STATE_NO_SLOT ||
         (is_former && holders_worker(m, place, slot) == RECOVERED_NO_WORKER))
         return;
-    if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES)
+    const bool returns =
+        transfers_active(counts) < joiners_returns_max(m) && joiners_has_copy(m, place, slot);
+    if (!returns && transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES)
         return;
     TORC_ASSERT(!isolated_bars_join(m, place, slot)); /* G4 */
     counts->running++;

@@ -16,14 +16,13 @@ void leader_begin(struct membership *m)
     m->leader.leases_awaited = false;
     m->leader.decided = (struct leader_decided){0};
     m->leader.since_ns = membership_now(m);
-    memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_max);
     memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
     m->consensus.inflight = 0;
-    m->leader.facts = 0;
     memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.places_max);
     for (uint16_t i = 0; i < m->peers.count; i++)
         m->peers.list[i].kept = (struct peer_kept){0};
     m->plan.target_members = m->plan.shown.members = 0;
+    m->plan.round.stage = ROUND_NONE;
     m->pace = (struct pace){.seen_ns = membership_now(m)};
     m->capacity.lacks_ns = m->capacity.asked_ns = 0;
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
@@ -36,8 +35,7 @@ void leader_begin(struct membership *m)
     digests_begin(m);
     divide_begin(m);
     order_begin(m);
-    retire_begin(m);
-    holders_begin(m);
+    chain_reports_begin(m);
     stale_survey_begin(m);
 }
 
@@ -46,7 +44,6 @@ void leader_end(struct membership *m)
     handover_end(m);
     lease_book_follow(&m->leader.leases);
     m->consensus.inflight = 0;
-    m->leader.facts = 0;
     memset(m->request, 0, sizeof m->request);
 }
 
@@ -430,20 +427,29 @@ uint64_t leader_step(struct membership *m)
     lease_length_set_pace(m);
     clock_vote_step(m);
     reached_step(m);
+    const bool has_view = m->state.claimed && own_slot(m) != STATE_NO_SLOT;
+    if (has_view && m->isolation.changes != m->state.changes && !long_task_may_run(m)) {
+        grant_leases(m);
+        return membership_now(m);
+    }
+    m->leader.wake_ns = membership_now(m) + m->config.heartbeat_ns / 2;
     view_update(m);
     grant_leases(m);
+    const unsigned commands = has_many_chains(m) ? 1 : 64;
     /* As long as the next command can be decided at once. */
-    for (unsigned i = 0; i < 64 && m->leader.leading && m->consensus.inflight == 0 &&
+    for (unsigned i = 0; i < commands && m->leader.leading && m->consensus.inflight == 0 &&
                          m->consensus.phase != PHASE_FAILED;
          i++) {
-        uint64_t changes = m->state.changes, facts = m->leader.facts;
+        uint64_t changes = m->state.changes, reports = m->leader.reported.ready;
         lead_propose(m);
-        if (m->state.changes == changes && m->leader.facts == facts)
+        if (m->state.changes == changes && m->leader.reported.ready == reports)
             break;
+        if (i + 1 == commands)
+            m->leader.wake_ns = membership_now(m);
         if (m->leader.leading)
             view_update(m);
     }
     if (m->leader.leading && raft_may_lead(m->consensus.raft) && m->consensus.phase != PHASE_FAILED)
         voters_propose(m);
-    return earlier(digests_step(m), membership_now(m) + m->config.heartbeat_ns / 2);
+    return earlier(digests_step(m), m->leader.wake_ns);
 }

@@ -6,6 +6,7 @@
 #ifndef LEADER_LEADER_H
 #define LEADER_LEADER_H
 
+#include "engine/cluster/batch.h"
 #include "engine/control/internal.h"
 #include "engine/control/leader/safe_stop.h"
 #include "engine/services/service.h"
@@ -24,38 +25,99 @@ uint64_t leader_step(struct membership *m);
 void leader_heartbeat(struct membership *m, uint32_t id, uint64_t incarnation,
     const struct wire_heartbeat *heartbeat);
 
-/* ---- leader_chains.c ---- */
+/* ---- timers.c ---- */
 
+/* Call on every member after a command or a snapshot. */
+void timers_follow_state(struct membership *m, bool buckets_have_changed);
+/* When the last of the members that are down or isolated became so; 0: there is none. */
+uint64_t timers_last_departure_ns(const struct membership *m);
+
+/* ---- chain_reports.c ---- */
+
+/* Call when this node becomes leader. */
+void chain_reports_begin(struct membership *m);
 /* Notes what a member reported of a chain, for example that a joiner has caught up. */
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *fact);
-/* Proposes the next steps of chains. True if there were any. */
+/* What was reported in the chain's present epoch. */
+struct chain_report *chain_report_of(const struct membership *m, uint32_t place);
+/* Proposes the steps that follow from those reports. True if it did. */
+bool chain_reports_propose(struct membership *m);
+
+/* ---- leader_chains.c ---- */
+
+/* Proposes the next steps of chains. True if there were any, or if the plan needs another slice. */
 bool leader_plan_chains(struct membership *m);
 /* True if the chain takes no planned step: it waits for a log, for its division (D5), for a
  * replica that differs to leave, or for a lagging or former member. */
 bool leader_holds_chain(const struct membership *m, uint32_t place);
 /* True if no chain needs a step. */
 bool leader_plan_is_done(const struct membership *m);
-/* The chains as they would be with these members, by slot, into target[partitions]. Leaves the
+
+/* ---- target.c ---- */
+
+/* A hash of the members, classes and limits. If it changes, a round begins again. */
+uint64_t target_premises(const struct membership *m);
+/* All that the plan concludes from how full the partitions are, as one number. It changes as
+ * clients write, without any command, and the plan is then made anew. */
+uint8_t target_memory_verdicts(const struct membership *m);
+/* Begins a round. Fills in m->plan.chain and m->plan.load from the cluster state. */
+void target_begin_round(struct membership *m);
+/* True if the chain still is what m->plan.chain says. */
+bool target_chain_is_current(const struct membership *m, uint32_t place);
+/* Fills in out[slots] for the plan; `first` is class 0 with the quota to plan for. Returns a number
+ * that changes when the members do. m->plan.usable changes only with those that may hold replicas,
+ * and the classes. */
+uint64_t target_look_at_members(struct membership *m, const struct state_member *members,
+    const struct ring_class *first, struct plan_member *out);
+struct plan_input target_input_of(const struct membership *m, const struct ring_class *class);
+/* Takes out of the target of the round's class what the leader would not bring about. Returns false
+ * if the budget has ended first. */
+bool target_keep_what_stays(struct membership *m, struct plan_chain *target, plan_budget *budget);
+/* Begins to compute the chains of all classes as they should be, by m->plan.member and
+ * m->plan.chain. */
+void target_begin(struct membership *m, const struct state_member *members, uint32_t quota,
+    struct plan_chain *target);
+/* Returns true once they are complete. */
+bool target_continue(struct membership *m, plan_budget *budget);
+/* Does one slice of the stage ROUND_PREVIEW. */
+void target_continue_preview(struct membership *m);
+
+#define TARGET_LATER UINT64_MAX
+/*
+ * The chains as they would be with these members, by slot, into target[partitions]. Leaves the
  * chains as they are in m->plan.chain, and in m->capacity what these members can hold. Returns what
  * m->plan.target_members is of such a target; 0: a member that is up has not reported its memory.
+ * TARGET_LATER: the leader's next steps compute it, so ask again with the same arrays.
  */
 uint64_t leader_target_of(struct membership *m, const struct state_member *members,
     struct plan_chain *target, struct plan_report *report);
 
+/* ---- steps.c ---- */
+
 /* The steps for one command. */
 struct steps {
     struct membership *m;
-    uint8_t command[COMMAND_BYTES];
+    uint8_t of; /* COMMAND_LOGS or COMMAND_ORDER; 0: COMMAND_STEPS */
+    struct command_batch batch;
+    struct batch_cursor end;
     unsigned count;
+    bool is_full;
     struct transfer_counts *counts; /* steps of the plan: joiners, those of these steps included */
     uint32_t *held;                 /* likewise, by slot: replicas of the class that restarts */
 };
-/* Adds a step. Drops it if the command is full: it is found again in the next round. */
+/* How many more steps the command takes at most. */
+unsigned steps_left(const struct steps *steps);
+/* Adds a step. Returns false if the command is full: the step is found again for the next one. */
+bool steps_append(struct steps *steps, struct batch_step step);
+/* The same, for a step without a value. */
 void steps_add(
     struct steps *steps, uint8_t type, uint32_t partition, uint16_t slot, uint8_t worker);
-
 /* Proposes them. False: there are none, or Raft takes none now. */
 bool steps_propose(struct steps *steps);
+
+/* True if the chains that are ready should take their steps now. Otherwise the leader steps again
+ * when their wait ends. */
+bool steps_are_due(struct membership *m, struct gathering *gathering);
 
 /* ---- joiners.c ---- */
 
@@ -64,8 +126,14 @@ bool steps_propose(struct steps *steps);
 uint32_t joiners_blocks_at(const struct membership *m, uint32_t place);
 /* Counts the vnode at that place in the worker's load. Returns the worker. */
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker);
+/* Fills in m->plan.load from the cluster state. */
+void joiners_count_all(struct membership *m);
 /* Chooses the member's worker for the vnode at that place, and counts it there. */
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot);
+/* Up to how many joiners members return to chains of which they have kept a copy, beyond the
+ * default limits on transfers. */
+uint32_t joiners_returns_max(const struct membership *m);
+bool joiners_has_copy(const struct membership *m, uint32_t place, uint16_t slot);
 /* Adds a JOIN of the member that the plan has chosen, unless it has to wait. */
 void joiners_add(struct steps *steps, uint32_t place, uint16_t slot);
 /* Adds the RESTART of an empty chain, with the planned member or else with one that has memory.
@@ -167,8 +235,8 @@ uint16_t recovered_newly_ahead(const struct membership *m, uint32_t partition);
 
 /* ---- holders.c ---- */
 
-/* Call when this node becomes leader. */
-void holders_begin(struct membership *m);
+/* On every member: notes since when chains await a former member. */
+void holders_follow_state(struct membership *m);
 /* Proposes the steps that follow from the reports of holders and stale copies. False: none. */
 bool holders_propose(struct membership *m);
 /* True while the plan must leave the chain alone, since a former member is to join it first. */
@@ -224,8 +292,8 @@ static inline bool member_is_usable(
 {
     return state_is_usable(&members[slot]) && !leave_is_noted(m, slot);
 }
-/* Adds steps that take stopping members out of their chains. */
-void leave_steps(struct steps *steps);
+/* Proposes the steps that take stopping members out of their chains. True if it did. */
+bool leave_propose(struct membership *m);
 /* True if a stopping member is still in a chain that it can leave. */
 bool leave_is_under_way(const struct membership *m);
 
@@ -294,6 +362,9 @@ enum capacity_purpose { CAPACITY_TARGET, CAPACITY_STEPS };
  * way. */
 uint32_t capacity_vnodes(struct membership *m, uint16_t slot, const struct ring_class *class,
     enum capacity_purpose what);
+/* Sets that as the capacity of each member in m->plan.member. */
+void capacity_tell_plan(
+    struct membership *m, const struct ring_class *class, enum capacity_purpose what);
 /* True if every member that is up has reported its memory. A new leader waits for that. */
 bool capacity_is_known(struct membership *m);
 /* Why another class does not fit, even with the lowest quota of class 0, and what to do, for the
@@ -467,7 +538,6 @@ enum class_answer class_resize(
 
 /* ---- retire.c ---- */
 
-void retire_begin(struct membership *m);
 /* Call when an operator asks to create or remove a bucket in the class. */
 void retire_note_use(struct membership *m, uint16_t class);
 /* Proposes to retire a class without buckets. True if it did. */
@@ -696,7 +766,7 @@ uint64_t pace_vnode_bytes(struct membership *m, uint16_t slot);
 /* Call after each change of chains, with what was known of them before. */
 void pace_update(struct membership *m);
 /* Notes that a joiner has caught up with a chain whose head is that member. */
-void pace_note_joined(struct membership *m, uint16_t head);
+void pace_note_joined(struct membership *m, uint16_t head, uint32_t joins);
 /* True if enough was copied under this leader to know how fast nodes copy. */
 bool pace_is_measured(const struct membership *m);
 /* Bytes a second that a node copies: as measured, or else a guess. */

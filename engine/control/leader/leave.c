@@ -133,23 +133,24 @@ bool leave_is_noted(const struct membership *m, uint16_t slot)
     return member->state == STATE_UP && m->leader.leaving[slot] == member->incarnation;
 }
 
-void leave_steps(struct steps *steps)
+bool leave_propose(struct membership *m)
 {
-    struct membership *m = steps->m;
     const struct state *state = &m->state;
     if (m->leader.decided.leaves == leader_inputs(m))
-        return;
+        return false;
+    struct steps steps = {.m = m};
     m->leader.decided.leaves = leader_inputs(m);
     for (uint16_t slot = 0; slot < state->slots; slot++) {
         if (!leave_is_noted(m, slot))
             continue;
-        for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
+        for (uint32_t p = 0; p < state->places && !steps.is_full; p++) {
             if (state_is_joiner(state, p, slot))
-                steps_add(steps, COMMAND_DROP, p, slot, 0);
+                steps_add(&steps, COMMAND_DROP, p, slot, 0);
             else if (state->chain[p].leaver == 0 && state_may_leave(state, p, slot))
-                steps_add(steps, COMMAND_LEAVER, p, slot, 0);
+                steps_add(&steps, COMMAND_LEAVER, p, slot, 0);
         }
     }
+    return steps_propose(&steps);
 }
 
 bool leave_is_under_way(const struct membership *m)

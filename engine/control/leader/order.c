@@ -21,7 +21,7 @@ static uint64_t pause_max_ns(const struct membership *m)
 
 static void hold(struct membership *m, uint32_t place, uint64_t ns)
 {
-    uint64_t *held_ns = &m->leader.order.chain[place].held_ns;
+    uint64_t *held_ns = &m->leader.order.held_ns[place];
     if (*held_ns < membership_now(m) + ns)
         *held_ns = membership_now(m) + ns;
 }
@@ -29,8 +29,8 @@ static void hold(struct membership *m, uint32_t place, uint64_t ns)
 void order_begin(struct membership *m)
 {
     struct leader_order *order = &m->leader.order;
-    *order = (struct leader_order){.chain = order->chain};
-    memset(order->chain, 0, sizeof *order->chain * m->state.places_max);
+    *order = (struct leader_order){.held_ns = order->held_ns};
+    memset(order->held_ns, 0, sizeof *order->held_ns * m->state.places_max);
 }
 
 void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
@@ -43,49 +43,60 @@ void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
         hold(m, place, m->config.lease_ns);
     } else if (state_is_paused(state, place) && fact->chain_epoch == state->chain[place].epoch &&
                state_position(state, place, state_slot(state, id)) == 0) {
-        if (!order_is_drained(m, place))
-            leader_note_input(m);
-        m->leader.order.chain[place].drained = fact->chain_epoch;
+        m->leader.order.ending.ready += !order_is_drained(m, place);
+        chain_report_of(m, place)->is_drained = true;
     }
 }
 
-/* Writes the permutation to the target's order. False: the chain has that order, or other members.
- */
-static bool find_order(const struct membership *m, uint32_t place, uint8_t from[TORC_REPLICAS_MAX])
+/* Returns the number of the permutation to the target's order. 0: the chain has that order, or
+ * other members. */
+static uint64_t find_order(const struct membership *m, uint32_t place)
 {
+    uint8_t from[PLAN_LENGTH_MAX];
     const struct plan_chain *target = &m->plan.target[place];
     bool differs = false;
     if (m->plan.target_members == 0 || target->length != m->state.chain[place].length)
-        return false;
+        return 0;
     for (int i = 0; i < target->length; i++) {
         const int position = state_position(&m->state, place, target->member[i]);
         if (position < 0)
-            return false;
+            return 0;
         from[i] = (uint8_t)position;
         differs |= position != i;
     }
-    return differs && state_may_reorder(&m->state, place);
+    return differs && state_may_reorder(&m->state, place) ? batch_order_number(from, target->length)
+                                                          : 0;
 }
 
-static struct command_reorder step_of(
-    const struct membership *m, uint32_t place, enum command_order_what what)
+static void add(struct steps *steps, uint32_t place, enum command_order_what what, uint64_t order)
 {
-    return (struct command_reorder){
-        .epoch = m->state.chain[place].epoch, .place = (uint16_t)place, .what = (uint8_t)what};
+    (void)steps_append(steps,
+        (struct batch_step){.place = (uint16_t)place, .type = (uint8_t)what, .value = order});
 }
 
 bool order_is_drained(const struct membership *m, uint32_t place)
 {
-    return m->leader.order.chain[place].drained == m->state.chain[place].epoch;
+    return chain_report_of(m, place)->is_drained;
 }
 
 bool order_propose_drain(struct membership *m, uint32_t place)
 {
-    const struct command_order command = {
-        .head = command_head(COMMAND_ORDER, 1), .chain = {step_of(m, place, COMMAND_ORDER_PAUSE)}};
-    return !state_is_paused(&m->state, place) &&
-           membership_now(m) >= m->leader.order.chain[place].held_ns &&
-           consensus_propose(m, &command);
+    if (state_is_paused(&m->state, place) || membership_now(m) < m->leader.order.held_ns[place])
+        return false;
+    struct steps steps = {.m = m, .of = COMMAND_ORDER};
+    add(&steps, place, COMMAND_ORDER_PAUSE, 0);
+    return steps_propose(&steps);
+}
+
+/* Proposes the steps, unless it is better to wait until `expected` chains can take one. */
+static bool propose_gathered(struct steps *steps, struct gathering *gathering, uint32_t expected)
+{
+    gathering->ready = steps->count;
+    gathering->expected = steps->is_full ? steps->count : expected;
+    if (!steps_are_due(steps->m, gathering))
+        return false;
+    *gathering = (struct gathering){0};
+    return steps_propose(steps);
 }
 
 bool order_propose_end(struct membership *m)
@@ -93,53 +104,57 @@ bool order_propose_end(struct membership *m)
     struct leader_order *order = &m->leader.order;
     const bool is_late =
         order->paused_ns != 0 && membership_now(m) - order->paused_ns > pause_max_ns(m);
-    if (m->leader.decided.pauses == leader_inputs(m) && !is_late)
+    order->ending.is_urgent = true;
+    if (m->leader.decided.pauses == leader_inputs(m) && !is_late &&
+        !steps_are_due(m, &order->ending))
         return false;
-    struct command_order command;
-    unsigned count = 0;
-    bool is_any_paused = false;
-    for (uint32_t p = 0; p < m->state.places && count < COMMAND_ORDER_MAX; p++) {
+    m->leader.decided.pauses = leader_inputs(m);
+    struct steps steps = {.m = m, .of = COMMAND_ORDER};
+    uint32_t paused = 0;
+    for (uint32_t p = 0; p < m->state.places && !steps.is_full; p++) {
         if (!state_is_paused(&m->state, p))
             continue;
-        is_any_paused = true;
-        struct command_reorder step = step_of(m, p, COMMAND_ORDER_PERMUTE);
+        paused++;
+        const uint64_t wanted = find_order(m, p);
         const bool awaits_split = p == state_dividing(&m->state); /* its MOVE ends the pause */
-        if (!awaits_split && !find_order(m, p, step.from)) {
-            command.chain[count++] = step_of(m, p, COMMAND_ORDER_CANCEL);
+        if (!awaits_split && wanted == 0) {
+            add(&steps, p, COMMAND_ORDER_CANCEL, 0);
         } else if (!awaits_split && order_is_drained(m, p)) {
-            command.chain[count++] = step;
+            add(&steps, p, COMMAND_ORDER_PERMUTE, wanted);
         } else if (is_late) {
-            command.chain[count++] = step_of(m, p, COMMAND_ORDER_CANCEL);
+            add(&steps, p, COMMAND_ORDER_CANCEL, 0);
             hold(m, p, RETRY_PAUSES * pause_max_ns(m));
         }
     }
-    note_since(m, &order->paused_ns, is_any_paused);
-    if (count == 0)
-        m->leader.decided.pauses = leader_inputs(m);
-    command.head = command_head(COMMAND_ORDER, count);
-    return count != 0 && consensus_propose(m, &command);
+    note_since(m, &order->paused_ns, paused != 0);
+    return propose_gathered(&steps, &order->ending, paused);
 }
 
 bool order_propose_pause(struct membership *m)
 {
     struct leader_order *order = &m->leader.order;
     /* Each division leads to another target. */
-    if (order->paused_ns != 0 || membership_now(m) < order->due_ns || m->state.division.goal != 0 ||
-        state_transfers_paused(&m->state))
+    if (order->paused_ns != 0 || m->state.division.goal != 0 || state_transfers_paused(&m->state)) {
+        order->pausing = (struct gathering){0};
         return false;
-    struct command_order command;
-    unsigned count = 0;
+    }
+    if (membership_now(m) < order->due_ns && !steps_are_due(m, &order->pausing))
+        return false;
+    struct steps steps = {.m = m, .of = COMMAND_ORDER};
     order->due_ns = UINT64_MAX;
-    for (uint32_t p = 0; p < m->state.places && count < COMMAND_ORDER_MAX; p++) {
-        uint8_t from[TORC_REPLICAS_MAX];
-        if (!find_order(m, p, from))
+    for (uint32_t p = 0; m->plan.progress.rotations != 0 && p < m->state.places && !steps.is_full;
+         p++) {
+        const uint64_t wanted = find_order(m, p);
+        if (wanted == 0)
             continue;
         if (digests_hold(m, p))
             hold(m, p, m->config.heartbeat_ns);
-        order->due_ns = earlier(order->due_ns, order->chain[p].held_ns);
-        if (membership_now(m) >= order->chain[p].held_ns)
-            command.chain[count++] = step_of(m, p, COMMAND_ORDER_PAUSE);
+        /* A pause ignores the order. With it, only as many pause as one command can permute. */
+        if (membership_now(m) >= order->held_ns[p])
+            add(&steps, p, COMMAND_ORDER_PAUSE, wanted);
+        else
+            order->due_ns = earlier(order->due_ns, order->held_ns[p]);
     }
-    command.head = command_head(COMMAND_ORDER, count);
-    return count != 0 && consensus_propose(m, &command);
+    /* A member joins as the tail, so most chains need another order afterwards. */
+    return propose_gathered(&steps, &order->pausing, steps.count + m->plan.progress.joins);
 }

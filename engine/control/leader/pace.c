@@ -46,12 +46,12 @@ void pace_update(struct membership *m)
     }
 }
 
-void pace_note_joined(struct membership *m, uint16_t head)
+void pace_note_joined(struct membership *m, uint16_t head, uint32_t joins)
 {
-    const uint64_t bytes = pace_vnode_bytes(m, head);
+    const uint64_t bytes = joins * pace_vnode_bytes(m, head);
     m->pace.bytes += bytes;
     m->pace.done_bytes += bytes;
-    m->pace.done++;
+    m->pace.done += joins;
 }
 
 void pace_note_rest(struct membership *m)

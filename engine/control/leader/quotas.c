@@ -205,7 +205,7 @@ void quotas_begin_plan(struct steps *steps)
     struct membership *m = steps->m;
     const struct state *state = &m->state;
     struct lending *lending = &m->quotas.lending;
-    lending->has_borrower = m->quotas.join_is_refused = m->quotas.has_shrunk = false;
+    lending->has_borrower = m->quotas.refuses_join = m->quotas.has_shrunk = false;
     if (!quotas_follow_use(m))
         return;
     follow_state(m);
@@ -255,7 +255,7 @@ bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot)
 {
     if (!quotas_lack_memory(m, place, slot))
         return true;
-    m->quotas.join_is_refused = true;
+    m->quotas.refuses_join = true;
     quotas_plan_again_later(m);
     return false;
 }

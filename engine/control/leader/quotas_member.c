@@ -75,6 +75,17 @@ static bool add(struct usage_report *report, uint32_t index, enum usage_choice c
     return true;
 }
 
+/* A quick test that most vnodes fail. Only the others can ask for anything. */
+static bool exceeds_quota(const struct state *state, const struct shared_report *vnode)
+{
+    const uint32_t place = (uint32_t)__atomic_load_n(&vnode->place, __ATOMIC_RELAXED);
+    if (place >= state->class[0].partitions)
+        return false;
+    const uint32_t quota = state_quota(state, place);
+    return __atomic_load_n(&vnode->needs, __ATOMIC_RELAXED) > quota ||
+           __atomic_load_n(&vnode->holds, __ATOMIC_RELAXED) > quota;
+}
+
 /* Sends up to `max` facts, from where the last report ended, and those of the chains that ask. */
 static void send_report(struct membership *m, const struct peer *leader, uint32_t max)
 {
@@ -84,8 +95,14 @@ static void send_report(struct membership *m, const struct peer *leader, uint32_
     uint32_t *next = &m->heartbeat.usage.next, seen = 0;
     for (uint32_t facts = 0; seen < vnodes && facts < max; seen++, *next = (*next + 1) % vnodes)
         facts += add(&report, *next, USAGE_ANY);
-    for (uint32_t i = 0, facts = 0; seen + i < vnodes && facts < WIRE_FACTS_MAX; i++)
-        facts += add(&report, (*next + i) % vnodes, USAGE_ASKING);
+    for (uint32_t w = 0, facts = 0; seen < vnodes && w < shared->workers; w++) {
+        for (uint32_t i = 0; i < shared->worker[0].report_count && facts < WIRE_FACTS_MAX; i++) {
+            const uint32_t index = i * shared->workers + w;
+            if (exceeds_quota(&m->state, &shared->worker[w].report[i]) &&
+                (index + vnodes - *next) % vnodes < vnodes - seen)
+                facts += add(&report, index, USAGE_ASKING);
+        }
+    }
     flush(&report);
 }
 

@@ -19,12 +19,6 @@
 /* A class exists before its first bucket, for which the operator may still be asking. */
 #define ABANDONED_NS UINT64_C(10000000000)
 
-void retire_begin(struct membership *m)
-{
-    for (uint16_t i = 0; i < RING_CLASSES_MAX; i++)
-        retire_note_use(m, i);
-}
-
 void retire_note_use(struct membership *m, uint16_t class)
 {
     m->leader.class_used_ns[class] = membership_now(m);

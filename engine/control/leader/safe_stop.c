@@ -46,6 +46,7 @@ static unsigned judge_chain(
         is_expendable ? class->replicas - 1u : state_copies_to_stop(state, class);
     bool counts[TORC_REPLICAS_MAX + 1];
     unsigned copies = 0;
+    uint16_t may_stop = STATE_NO_SLOT;
     for (int i = 0; i < chain->length; i++) {
         counts[i] =
             is_copy[replica[i].member] && state_serves(state, place, i) && chain->leaver != i + 1;
@@ -57,9 +58,14 @@ static unsigned judge_chain(
         own->copies_left = fewer(own->copies_left, left);
         if (left < needed)
             own->answer = STOP_COPIES_NEEDED;
-        else if (!is_expendable) /* H2: the leader will also let it go */
-            TORC_ASSERT(!counts[i] || state_may_leave(state, place, replica[i].member));
+        else if (counts[i])
+            may_stop = replica[i].member;
     }
+    /* H2: the leader will also let it go. The answer is the same for all members that count, and
+     * for all complete chains of a class. */
+    if (!is_expendable && may_stop != STATE_NO_SLOT &&
+        (copies != class->replicas || place == class->first))
+        TORC_ASSERT(state_may_leave(state, place, may_stop));
     return copies;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the leader keeps beside the cluster state. A new leader begins without it.
+ * What the leader keeps beside the cluster state. A new leader begins without it, but for the
+ * times that all members keep (timers.c).
  */
 #ifndef LEADER_TYPES_H
 #define LEADER_TYPES_H
@@ -15,15 +16,24 @@
 
 /* ---- members and chains ---- */
 
-/* A member's report about a chain, until it becomes a step. */
-struct chain_fact {
-    uint32_t partition; /* its place in the state */
-    uint16_t slot;      /* of the reporting member */
-    uint16_t what;      /* enum wire_fact_what */
-    uint64_t chain_epoch;
-    uint64_t noted_ns;
+/* What members have reported about a chain, until it becomes a step (chain_reports.c). */
+struct chain_report {
+    uint64_t epoch; /* the chain epoch in which the rest counts */
+    uint64_t
+        gave_up_ns;     /* when its leaver reported that it has given the chain up; 0: it has not */
+    uint16_t leaver;    /* that member's slot */
+    uint16_t differs;   /* 1 + the slot of a member whose replica differs; 0: none */
+    bool has_caught_up; /* its joiner has, says the tail */
+    bool is_drained;    /* it is paused, and its head has committed all entries */
 };
-#define CHAIN_FACTS_MAX 256u
+
+/* Chains that could take a step, and wait for others that will soon take one too (steps.c). */
+struct gathering {
+    uint32_t ready;
+    uint32_t expected; /* those that are ready included */
+    bool is_urgent;    /* calls wait for one of those that are ready */
+    uint64_t since_ns; /* since when some are ready; 0: none is */
+};
 
 /* What a member has reported of its recovered log or stale copy of a chain. */
 struct recovered_chain {
@@ -62,13 +72,10 @@ struct leader_division {
 };
 
 /* Changes of order (order.c). */
-struct order_chain {
-    uint64_t drained; /* chain epoch in which its head has reported; 0: none */
-    uint64_t held_ns; /* it does not pause before then */
-};
 struct leader_order {
-    struct order_chain *chain; /* [places] */
-    uint64_t paused_ns;        /* since when some chains are paused; 0: none is */
+    uint64_t *held_ns; /* [places] the chain does not pause before then */
+    struct gathering pausing, ending;
+    uint64_t paused_ns; /* since when some chains are paused; 0: none is */
     uint64_t due_ns; /* when to look for chains that are out of order; UINT64_MAX: after a plan */
 };
 
@@ -96,6 +103,7 @@ struct leader_decided {
     uint64_t voters;     /* Raft's members need no change */
     uint64_t emptied;    /* which drained members hold nothing */
     uint64_t capacity;
+    uint64_t reports;  /* how many chains have a report, or will have one */
     uint64_t pauses;   /* no paused chain can go on */
     uint64_t holders;  /* no chain that is not writable can take a step */
     uint64_t leaves;   /* the steps of members that are about to stop */
@@ -113,20 +121,23 @@ struct leader {
     struct lease_book leases;
     uint64_t since_ns;       /* when this node began to lead */
     uint64_t reached_at_ns;  /* when reached_step runs next */
-    uint64_t *down_since_ns; /* by slot, as this leader saw it; 0: not down */
+    uint64_t *down_since_ns; /* by slot (timers.c); 0: not down */
+    uint64_t *isolated_ns;   /* by slot, likewise: since when it is isolated */
     uint64_t *emptied_ns;    /* by slot: since when a drained member holds nothing */
     struct survivors_check survivors[DEPARTURES];
-    uint32_t era;        /* the highest that a member has reported */
-    uint64_t parting_ns; /* since when a voter is to go; 0: none is */
-    uint64_t *leaving;   /* by slot: the incarnation that is about to stop; 0: none */
-    uint64_t *prepared;  /* by slot: the newest settings_epoch that it has prepared for */
-    bool *forced;        /* by slot: an operator lets its drain go on to one copy */
-    struct chain_fact fact[CHAIN_FACTS_MAX];
-    uint32_t facts;
+    uint32_t era;                /* the highest that a member has reported */
+    uint64_t parting_ns;         /* since when a voter is to go; 0: none is */
+    uint64_t *leaving;           /* by slot: the incarnation that is about to stop; 0: none */
+    uint64_t *prepared;          /* by slot: the newest settings_epoch that it has prepared for */
+    bool *forced;                /* by slot: an operator lets its drain go on to one copy */
+    struct chain_report *report; /* [places] */
+    struct gathering reported;   /* the chains with a report that has not become a step */
+    uint64_t wake_ns;            /* when the next step is due */
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
     uint64_t class_used_ns[RING_CLASSES_MAX]; /* when a request last concerned it (retire.c) */
     struct recovered_chain *recovered;        /* [places * state.stride] */
     uint64_t *awaited_ns; /* [places] since when a former member is to join (holders.c); or 0 */
+    uint64_t holders_ns;  /* when to look at those members again; UINT64_MAX: none is awaited */
     bool has_logs;        /* this node keeps logs of partitions on its disk */
     struct leader_division division;
     struct leader_order order;
@@ -138,12 +149,70 @@ struct plan_usable {
     uint64_t members, capacities;
 };
 
+enum target_stage { TARGET_BEGIN_CLASS, TARGET_CHAINS, TARGET_WORKERS, TARGET_KEEP };
+
+/* A target while it is computed, class by class (target.c). */
+struct target_job {
+    const struct state_member *members; /* those of the state, or those after a staged change */
+    struct plan_chain *target;
+    uint32_t quota; /* of class 0, to plan for */
+    enum target_stage stage;
+    struct plan_report report; /* of class 0: a small class may have memory on few members */
+    uint64_t first_layouts;    /* as in struct chain_plan */
+};
+
+/* The last target that was computed for an operator. */
+struct target_preview {
+    uint64_t
+        premises;    /* a hash of all that it follows from, but for the chains; 0: there is none */
+    uint64_t chains; /* a hash of their members */
+    bool is_unread;  /* it took several slices, and the operator has not asked again yet */
+    struct plan_report report;
+};
+
+/* What the next slice of the plan does. */
+enum round_stage {
+    ROUND_NONE,
+    ROUND_MEMBERS,
+    ROUND_TARGET,
+    ROUND_RESTARTS,
+    ROUND_NEXT_CLASS,
+    ROUND_KEEP,
+    ROUND_STEPS,
+    ROUND_ADD,
+    ROUND_END,
+    ROUND_PREVIEW, /* instead of all others */
+};
+
+/* One round of planning, from a copy of the chains to their next steps. */
+struct plan_round {
+    enum round_stage stage;
+    uint64_t inputs;                /* leader_inputs when it copied the chains */
+    uint64_t premises;              /* target_premises at that time */
+    uint64_t members;               /* what target_members will be */
+    const struct ring_class *class; /* that is being planned */
+    uint32_t kept;                  /* so many of its chains have passed target_keep_what_stays */
+    uint64_t planned;               /* bit of each class that has had its turn */
+    bool has_steps;
+    bool has_second_target;  /* the first layout was stuck */
+    bool first_layout_waits; /* for a join, in one of the classes of `first_layouts` */
+    struct target_job job;
+    struct target_preview preview; /* that the job is for */
+    struct plan_steps steps;       /* of the class */
+    struct plan_progress progress;
+};
+
+/* The budget of a slice: about a million instructions. */
+#define PLAN_SLICE 8192u
+
 /* The leader's plan of chains (leader_chains.c). */
 struct chain_plan {
+    uint32_t slice; /* PLAN_SLICE; tests lower it, so that small clusters act like large ones */
+    struct plan_round round;
+    struct target_preview preview;
     uint8_t planned_memory;  /* memory_verdicts when it was made */
     uint64_t target_members; /* a number for the members that the target was made for */
     uint64_t first_layouts;  /* bit of each class whose target is its first layout */
-    bool first_layout_waits; /* for a join, in one of these classes */
     struct plan_usable usable;
     struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
     struct plan_member *member; /* by slot */
@@ -224,6 +293,7 @@ struct quotas {
     bool is_wanted;       /* a chain may ask for memory, or is capped */
     bool joins_wait;      /* whether a join can begin or go on depends on what chains use */
     bool has_shrunk;      /* a chain uses less than at the last plan */
+    bool refuses_join;    /* what join_is_refused will be at the end of this round */
     bool join_is_refused; /* the last plan had a join whose data fits no worker of its member */
 };
 
@@ -234,7 +304,6 @@ struct quotas {
 /* What the leader remembers of a member's isolations. */
 struct isolation_record {
     uint64_t well_ns;      /* since when it is healthy again; 0: it is not */
-    uint64_t diskless_ns;  /* since when it is isolated for its disk; 0: it is not */
     uint64_t adopted;      /* epoch of its ring in the last view */
     uint64_t ring_round;   /* round of reach.c in which that was the newest, or changed */
     uint32_t chosen_looks; /* in a row, at which it was chosen to leave its chains */

@@ -166,11 +166,16 @@ static void look_who_is_empty(struct membership *m)
     uint32_t replicas[TORC_NODES_MAX];
     const bool has_looked = m->leader.decided.emptied != 0;
     m->leader.decided.emptied = leader_inputs(m);
-    state_count_replicas(&m->state, replicas);
+    bool is_counted = false;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         uint64_t *since_ns = &m->leader.emptied_ns[i];
-        if (member->state == STATE_FREE || (member->flags & STATE_DRAINING) == 0 || replicas[i] > 0)
+        const bool is_drained =
+            member->state != STATE_FREE && (member->flags & STATE_DRAINING) != 0;
+        if (is_drained && !is_counted)
+            state_count_replicas(&m->state, replicas);
+        is_counted |= is_drained;
+        if (!is_drained || replicas[i] > 0)
             *since_ns = 0;
         else if (*since_ns == 0)
             *since_ns = has_looked ? membership_now(m) + i : m->leader.since_ns;
@@ -201,9 +206,12 @@ static uint32_t substitutes(const struct membership *m)
 /* True if the member has been down, or isolated for its disk, for longer than `voter_away`. */
 static bool is_away(const struct membership *m, uint16_t slot)
 {
-    const uint64_t down_ns = m->leader.down_since_ns[slot];
-    const uint64_t since_ns = down_ns != 0 ? down_ns : m->isolation.record[slot].diskless_ns;
-    return since_ns != 0 && membership_now(m) - since_ns > m->config.voter_away_ns;
+    const bool is_diskless =
+        m->state.member[slot].state == STATE_UP && is_isolated_for_its_disk(&m->state.member[slot]);
+    const uint64_t since_ns = (is_diskless ? m->leader.isolated_ns : m->leader.down_since_ns)[slot];
+    /* Without a leader, a member that has returned could not come up. */
+    return since_ns != 0 && membership_now(m) - since_ns > m->config.voter_away_ns &&
+           membership_now(m) - m->leader.since_ns > m->config.lease_ns;
 }
 
 /* Returns the id in Raft of a voter that has been away for too long, or 0. */
@@ -393,11 +401,6 @@ void voters_propose(struct membership *m)
     const bool is_quiet = is_settled(m);
     if (m->consensus.inflight == 0 && is_quiet)
         m->leader.decided.voters = inputs;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
-        note_since(m, &m->isolation.record[i].diskless_ns, is_isolated_for_its_disk(member));
-        note_since(m, &m->leader.down_since_ns[i], member->state == STATE_DOWN);
-    }
     look_who_is_empty(m);
     uint32_t away = voter_away(m);
     if (away == 0 && !is_quiet)

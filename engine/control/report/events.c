@@ -70,6 +70,7 @@ struct events {
 
     struct chain_counts chains;
     bool is_counted;         /* `chains` is up to date */
+    uint64_t uncounted_ns;   /* since when it is not */
     uint64_t active, logged; /* conditions of the last step, and those whose start is in the log */
     uint64_t since_ms[CONDITION_COUNT], since_ns[CONDITION_COUNT];
 
@@ -380,9 +381,15 @@ static uint64_t conditions_of_figures(struct membership *m)
     bool is_in_doubt = false;
     if (!events->is_current || m->outside.removed_epoch != 0)
         return 0;
-    if (!events->is_counted)
+    /* With many chains, one count serves several commands, and waits until clients have the ring.
+     */
+    note_since(m, &events->uncounted_ns, !events->is_counted);
+    if (!events->is_counted && membership_now(m) >= events->uncounted_ns + ring_cost_ns(m) &&
+        long_task_may_run(m)) {
         events->chains = status_count_chains(m);
-    events->is_counted = true;
+        events->is_counted = true;
+        events->uncounted_ns = 0;
+    }
     for (uint32_t w = 0; w < shared->workers; w++)
         is_in_doubt |= COUNT_READ(shared->worker[w].prepared_ms) / 1000 >= BRANCH_IN_DOUBT_S;
     return bit_if(CONDITION_partitions_not_served, events->chains.waiting > 0) |

@@ -42,6 +42,7 @@ static struct info_source info_text(struct membership *m, struct info_text *info
     void (*write)(struct membership *m), uint32_t offset)
 {
     if (is_due(m, info, offset)) {
+        long_task_runs(m);
         write(m);
         info->made_ns = membership_now(m);
         info->generation++;
@@ -87,6 +88,8 @@ static struct info_source info_plan(struct membership *m, uint32_t offset)
             plan->asked_ns = now_ns;
         if (m->leader.leading && now_ns - plan->asked_ns < PLAN_PATIENCE_NS &&
             !capacity_all_reported_since(m, plan->asked_ns))
+            return (struct info_source){.bytes = (const uint8_t *)plan->info.text};
+        if (m->leader.leading && m->state.claimed && !staged_update(m))
             return (struct info_source){.bytes = (const uint8_t *)plan->info.text};
         plan->asked_ns = 0;
     }

@@ -16,7 +16,7 @@ struct own_chains {
     uint32_t to_copy;   /* chains that lack a replica, and that only others serve */
     uint32_t unserved;  /* chains that nobody serves */
     uint32_t given_up;  /* chains that this node is leaving before it has a successor */
-    uint32_t last;      /* chains of which it has the last replica */
+    bool has_single;    /* at most one member serves some chain */
     bool owes_handover; /* it is a full member of one that is not expendable (H2) */
 };
 
@@ -35,19 +35,26 @@ struct readiness *readiness_create(struct arena *arena)
 
 static struct own_chains count_chains(const struct state *state, uint16_t slot)
 {
-    struct own_chains chains = {.last = state_last_of(state, slot, NULL, 0)};
-    for (uint32_t p = 0; p < state->places; p++) {
-        const unsigned copies = state_full_up(state, p);
-        const unsigned wanted = state_class_of(state, p)->replicas;
-        const int position = state_position(state, p, slot);
-        if (position >= 0 && !chains.owes_handover)
-            chains.owes_handover = !state_class_is_expendable(state, state_class_of(state, p));
-        if (copies == 0)
-            chains.unserved += !state_is_retired(state, p);
-        else if (position < 0)
-            chains.to_copy += copies < wanted;
-        else if (state->chain[p].leaver == position + 1)
-            chains.given_up += copies <= wanted;
+    struct own_chains chains = {0};
+    for (uint16_t i = 0; i < state->classes; i++) {
+        const struct ring_class *class = &state->class[i];
+        const bool is_expendable = state_class_is_expendable(state, class);
+        const uint32_t end = class->first + (ring_class_is_retired(class) ? 0 : class->partitions);
+        for (uint32_t p = class->first; p < end; p++) {
+            const unsigned copies = state_full_up(state, p);
+            if (!is_expendable && !chains.owes_handover)
+                chains.owes_handover = state_position(state, p, slot) >= 0;
+            chains.has_single |= copies <= 1;
+            if (copies >= class->replicas && state->chain[p].leaver == 0)
+                continue;
+            const int position = state_position(state, p, slot);
+            if (copies == 0)
+                chains.unserved++;
+            else if (position < 0)
+                chains.to_copy += copies < class->replicas;
+            else if (state->chain[p].leaver == position + 1)
+                chains.given_up += copies <= class->replicas;
+        }
     }
     return chains;
 }
@@ -83,7 +90,9 @@ static void recount(struct membership *m)
     readiness->chains = is_member ? count_chains(&m->state, slot) : (struct own_chains){0};
     readiness->is_counted = true;
     __atomic_store_n(&m->control->has_last_replica,
-        readiness->chains.last > 0 && state_data_members(&m->state) > 1, __ATOMIC_RELAXED);
+        readiness->chains.has_single && state_last_of(&m->state, slot, NULL, 0) > 0 &&
+            state_data_members(&m->state) > 1,
+        __ATOMIC_RELAXED);
     __atomic_store_n(&m->control->owes_handover,
         readiness->chains.owes_handover && state_data_members(&m->state) > 1, __ATOMIC_RELAXED);
     if (readiness->chains.given_up > 0)
@@ -94,7 +103,8 @@ enum catch_up readiness_catch_up(struct membership *m)
 {
     struct readiness *readiness = m->readiness;
     const struct own_chains *chains = &readiness->chains;
-    if (!readiness->is_counted)
+    /* A host that is about to stop reads the result at once. */
+    if (!readiness->is_counted && (leave_is_wanted(m) || long_task_may_run(m)))
         recount(m);
     /* A short lag must not take the node out of a load balancer. */
     if (own_incarnation_is_up(m) && lag_has_lasted(m, own_slot(m), m->config.data_away_ns))
@@ -106,6 +116,10 @@ enum catch_up readiness_catch_up(struct membership *m)
         return CATCH_UP_COPIES;
     if (!state_is_usable(self)) /* a witness or a drained node needs no replicas */
         return m->heartbeat.lease.epoch != 0 ? CATCH_UP_DONE : CATCH_UP_ADOPTS;
+    if (!readiness->is_counted) /* an old count must not make the node ready */
+        return chains->to_copy + chains->given_up > 0 ? CATCH_UP_COPIES
+               : chains->unserved > 0                 ? CATCH_UP_AWAITS_DATA
+                                                      : CATCH_UP_ADOPTS;
     const bool lacks_copies = chains->to_copy + chains->given_up > 0;
     readiness->is_past_start |= lacks_copies;
     if (lacks_copies || chains->unserved > 0) {
@@ -185,7 +199,8 @@ static bool serves_if_used(const struct membership *m, const struct diagnosis *f
 {
     const bool has_fault =
         found->has_own_fault || first_unready(&m->control->facts, CONDITION(catching_up)) != NULL;
-    return !m->readiness->is_past_start && found->catch_up != CATCH_UP_COPIES && !has_fault;
+    return m->readiness->is_counted && !m->readiness->is_past_start &&
+           found->catch_up != CATCH_UP_COPIES && !has_fault;
 }
 
 void readiness_publish(struct membership *m, const struct diagnosis *found)

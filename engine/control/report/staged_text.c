@@ -3,7 +3,6 @@
  * The plan of staged changes as text: one `name value` a line, like the status. Each transfer is a
  * replica that a node copies from the tail of the chain that it joins.
  */
-#include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/report/report.h"
 
@@ -145,7 +144,6 @@ void staged_write(struct membership *m)
     text_init(&text, m->staged.info.text, m->staged.info.capacity);
     text_add_line(&text, "plan.leads ", m->leader.leading && m->state.claimed);
     if (m->leader.leading && m->state.claimed) {
-        staged_update(m);
         text_add_line(&text, "plan.number ", m->staged.number);
         if (m->staged.fault != NULL && m->staged.fault_id != 0)
             text_format(&text, "plan.fault node %u%s\n", m->staged.fault_id, m->staged.fault);

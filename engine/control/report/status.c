@@ -264,7 +264,8 @@ static void status_lackings(
         if (p < state->places && !state_is_retired(state, p)) {
             next.why = chain_why(state, p, now, &next.member);
             next.length = state->chain[p].length;
-            lacking_find_copy(m, &next);
+            if (next.why != NULL)
+                lacking_find_copy(m, &next);
         }
         if (next.why != NULL && next.why == run.why && next.member == run.member &&
             next.length == run.length && next.copy == run.copy &&

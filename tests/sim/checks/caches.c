@@ -13,7 +13,10 @@ void caches_begin(struct run *run)
 {
     struct cache_check *check = &run->caches;
     check->prng.state = run->plan.seed ^ 0xcac4e5ull;
-    check->next_ns = prng_below(&check->prng, 2) == 0 && !run->options->no_checks ? 0 : UINT64_MAX;
+    const bool drops = prng_below(&check->prng, 2) == 0;
+    check->next_ns = drops && !run->options->no_checks ? 0 : UINT64_MAX;
+    const bool is_sliced = !drops && prng_below(&check->prng, 2) == 0;
+    check->slice = is_sliced ? 32u << prng_below(&check->prng, 3) : PLAN_SLICE;
 }
 
 /* What the leader renews by a timer may lag until then, and stays: its view, its search for the
@@ -31,7 +34,7 @@ static void drop_caches(struct membership *m)
 static bool may_propose(const struct membership *m)
 {
     return m->leader.leading && m->state.claimed && m->consensus.inflight == 0 &&
-           raft_may_lead(m->consensus.raft);
+           m->plan.round.stage == ROUND_NONE && raft_may_lead(m->consensus.raft);
 }
 
 /* Only the leader's own step runs, since a whole step of control would read new input. */
@@ -64,6 +67,7 @@ void caches_follow(struct run *run, unsigned id)
     struct cache_check *check = &run->caches;
     struct membership *m = world_node(run->world, id)->control->membership;
     const uint64_t now_ns = world_now_ns(run->world);
+    m->plan.slice = check->slice;
     if (m->leader.leading && m->state.changes != check->changes) {
         check->changes = m->state.changes;
         check->applied = m->consensus.applied;

@@ -5,6 +5,8 @@
  *
  * So now and then, when the leader has just proposed nothing, this check drops those caches and
  * gives it another step at the same moment. It must propose nothing again.
+ *
+ * A quarter of the runs instead get tiny slices, so that control acts as with thousands of chains.
  */
 #ifndef TESTS_SIM_CHECKS_CACHES_H
 #define TESTS_SIM_CHECKS_CACHES_H
@@ -16,6 +18,7 @@ struct run;
 struct cache_check {
     struct prng prng;
     uint64_t next_ns; /* UINT64_MAX: never */
+    uint32_t slice;   /* as in struct chain_plan */
     uint64_t changes; /* of the leader's state, */
     uint64_t applied; /* and the entry of Raft's log that made the last of them */
 };

@@ -188,7 +188,7 @@ static void look_at_search(struct fate *fate, uint32_t place)
 
 static bool has_steps(uint8_t command)
 {
-    return command == COMMAND_STEPS || command == COMMAND_LOGS;
+    return command == COMMAND_STEPS || command == COMMAND_LOGS || command == COMMAND_BATCH;
 }
 
 static bool search_has_ended(const struct state_chain *before, const struct state_chain *now)

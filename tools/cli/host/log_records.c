@@ -31,6 +31,8 @@ static const char *command_name(enum command_type type)
         return "claim";
     case COMMAND_STEPS:
         return "steps";
+    case COMMAND_BATCH:
+        return "batch";
     case COMMAND_LOGS:
         return "logs";
     case COMMAND_RESET:

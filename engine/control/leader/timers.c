@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Some decisions wait until the cluster state has been in some condition for seconds or minutes. A
+ * leader that lags is replaced within milliseconds, so on a noisy machine no leader may last that
+ * long. Therefore all members note these times as they apply commands, and a new leader goes on
+ * from its own notes.
+ *
+ * None of these waits is needed for safety. A member that has just started counts from its start.
+ */
+#include "engine/control/leader/leader.h"
+
+void timers_follow_state(struct membership *m, bool buckets_have_changed)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        note_since(m, &m->leader.down_since_ns[i], member->state == STATE_DOWN);
+        note_since(
+            m, &m->leader.isolated_ns[i], member->state == STATE_UP && state_is_isolated(member));
+    }
+    holders_follow_state(m);
+    /* Only the leader sees which class a request concerns. */
+    for (uint16_t i = 0; buckets_have_changed && !m->leader.leading && i < RING_CLASSES_MAX; i++)
+        retire_note_use(m, i);
+}
+
+uint64_t timers_last_departure_ns(const struct membership *m)
+{
+    uint64_t last_ns = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        last_ns = later_of(last_ns, later_of(m->leader.down_since_ns[i], m->leader.isolated_ns[i]));
+    return last_ns;
+}
