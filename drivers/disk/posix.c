@@ -237,8 +237,8 @@ static uint32_t posix_complete(
 static int posix_list(
     struct torc_disk *disk, uint32_t stream, struct torc_disk_segment *segment, uint32_t max)
 {
-    const struct posix *posix = (const struct posix *)disk;
-    const int count = segment_list(&posix->folder, stream, segment, max);
+    struct posix *posix = (struct posix *)disk;
+    const int count = segment_list(&posix->roster, stream, segment, max);
     if (count < 0)
         posix_report(posix);
     return count;
@@ -392,6 +392,11 @@ void disk_posix_check_files(struct torc_disk *disk, struct disk_missing *missing
     roster_check(&posix->roster, missing->is_usable, missing);
 }
 
+bool disk_posix_lacked_mark(struct torc_disk *disk, uint32_t stream)
+{
+    return roster_lacked_mark(&((struct posix *)disk)->roster, stream);
+}
+
 int disk_posix_descriptor(const struct torc_disk *disk, uint32_t stream)
 {
     const struct posix *posix = (const struct posix *)disk;
@@ -422,7 +427,9 @@ int disk_posix_open(
     posix->folder = (struct segment_folder){
         .faults = config->faults, .path = posix->config.path, .fd = posix->directory.fd};
     const int unlisted =
-        roster_begin(&posix->roster, &posix->folder, posix->directory.identity.level);
+        roster_begin(&posix->roster, &posix->folder, posix->directory.identity.level,
+            config->inspect || config->streams > TORC_DISK_STREAM_WORKER ? ROSTER_WITH_WORKERS
+                                                                         : ROSTER_ONLY_RAFT);
     if (unlisted != 0) {
         posix_close(&posix->disk);
         return FAIL_WITH(-TORC_EIO, why, why_bytes, "data directory %s cannot be listed: %s",
@@ -430,6 +437,12 @@ int disk_posix_open(
     }
     if (config->direct)
         posix_choose_direct(posix, why, why_bytes);
+    for (uint32_t i = 0; i <= TORC_DISK_STREAMS_MAX; i++)
+        if (posix->roster.stream[i].lacked_mark)
+            (void)snprintf(why, why_bytes,
+                "a file span-* is missing, so the end of a log is unknown: find out what deletes "
+                "or "
+                "skips empty files");
     if (config->spare_bytes != 0)
         segment_spares_forget(&posix->folder, config->streams);
     for (uint32_t i = 0; i < slots; i++) {

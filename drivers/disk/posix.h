@@ -161,6 +161,10 @@ void disk_posix_failed(const struct torc_disk *disk, const struct torc_disk_requ
 /* Such a driver calls this for each write. It never waits for the disk. */
 void disk_posix_count_batch(struct torc_disk *disk, const struct torc_disk_request *request);
 
+/* True if the stream's span mark was missing when the directory was opened. The last segment that
+ * is listed of a worker's stream is then only presumed (rule J10). */
+bool disk_posix_lacked_mark(struct torc_disk *disk, uint32_t stream);
+
 /* Returns the descriptor of a stream's newest segment after its START has completed; -1: none. */
 int disk_posix_descriptor(const struct torc_disk *disk, uint32_t stream);
 

@@ -21,13 +21,16 @@ static void report(const struct level_writer *writer, int error)
         config->failed(config->failed_context, what);
 }
 
-/* Marks come second: an older release would remove segments without moving them. */
+/* Marks come first, since a directory of that level has lost any that it lacks (rule J10). */
 static int raise_once(const struct level_writer *writer)
 {
+    int error = roster_raise(writer->roster, writer->level);
+    if (error != 0)
+        return error;
     (void)pthread_mutex_lock(writer->identity_mutex);
-    const int error = directory_raise(writer->directory, writer->config, writer->level);
+    error = directory_raise(writer->directory, writer->config, writer->level);
     (void)pthread_mutex_unlock(writer->identity_mutex);
-    return error != 0 ? error : roster_raise(writer->roster, writer->level);
+    return error;
 }
 
 /* A full disk gets free space again, so it is no reason to give the node up. */

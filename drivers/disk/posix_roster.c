@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define STREAMS (TORC_DISK_STREAMS_MAX + 1)
@@ -38,6 +39,17 @@ bool roster_read_mark(const char *name, uint32_t stream, struct roster_span *spa
     return true;
 }
 
+/* A stream that has let go of its last segment keeps a mark that names none. Otherwise a crash
+ * before the removal of that file would look like the loss of a mark. */
+static bool is_empty_mark(const char *name, uint32_t stream)
+{
+    char empty[ROSTER_MARK_NAME];
+    if (name[0] != 's')
+        return false;
+    mark_name(empty, stream, &(struct roster_span){0});
+    return strcmp(name, empty) == 0;
+}
+
 struct mark_sweep {
     const struct segment_folder *folder;
     uint32_t stream;
@@ -52,14 +64,15 @@ static bool sweep_mark(void *context, const char *name)
     return sweep->error == 0;
 }
 
-/* Removes all marks of the stream. */
+/* Removes all marks that name segments of the stream. */
 static int mark_remove(const struct segment_folder *folder, struct roster_stream *stream)
 {
     struct mark_sweep sweep = {.folder = folder, .stream = stream->number};
     const int error = calls_names(folder->faults, folder->fd, sweep_mark, &sweep);
     if (error != 0 || sweep.error != 0)
         return error != 0 ? error : sweep.error;
-    stream->mark[0] = '\0';
+    if (!is_empty_mark(stream->mark, stream->number))
+        stream->mark[0] = '\0';
     return calls_sync(folder->faults, folder->fd);
 }
 
@@ -77,11 +90,12 @@ static int mark_write(const struct segment_folder *folder, struct roster_stream 
 {
     if (!stream->is_marked)
         return 0;
-    if (stream->count == 0)
-        return mark_remove(folder, stream);
-    const struct roster_segment *oldest = stream->segment, *newest = oldest + stream->count - 1;
-    const struct roster_span span = {
-        {{oldest->segment, oldest->first_batch, 0}, {newest->segment, newest->first_batch, 0}}};
+    struct roster_span span = {0};
+    if (stream->count > 0) {
+        const struct roster_segment *oldest = stream->segment, *newest = oldest + stream->count - 1;
+        span = (struct roster_span){
+            {{oldest->segment, oldest->first_batch, 0}, {newest->segment, newest->first_batch, 0}}};
+    }
     char name[ROSTER_MARK_NAME];
     mark_name(name, stream->number, &span);
     int error = stream->mark[0] != '\0'
@@ -91,6 +105,7 @@ static int mark_write(const struct segment_folder *folder, struct roster_stream 
         error = mark_create(folder, name);
     if (error == 0) {
         memcpy(stream->mark, name, sizeof name);
+        __atomic_store_n(&stream->presumed.segment, 0, __ATOMIC_RELAXED);
         error = calls_sync(folder->faults, folder->fd);
     }
     if (error != 0)
@@ -152,9 +167,15 @@ int roster_remove(struct roster *roster, uint32_t number, uint64_t segment)
             stream->segment[kept++] = stream->segment[i];
     stream->count = kept;
     int error = mark_write(roster->folder, stream);
-    /* A file system may be too full for a rename, and only this removal frees space. */
-    if (error == -ENOSPC || error == -EDQUOT)
+    /* A directory that was copied over an older copy of itself has further marks. */
+    if (error == 0 && kept == 0 && stream->is_marked)
         error = mark_remove(roster->folder, stream);
+    /* A file system may be too full for a rename, and only this removal frees space. */
+    if (error == -ENOSPC || error == -EDQUOT) {
+        error = mark_remove(roster->folder, stream);
+        if (error == 0) /* the old name has made room; if not, roster_check tries again */
+            (void)mark_write(roster->folder, stream);
+    }
     (void)pthread_mutex_unlock(&stream->mutex);
     return error;
 }
@@ -194,19 +215,45 @@ void roster_check(struct roster *roster, bool repairs, struct disk_missing *miss
     }
 }
 
+/* These two take no mutex, since a stream holds its own during syncs. */
+struct roster_span roster_span_in_force(
+    struct roster *roster, uint32_t number, struct roster_span named)
+{
+    const struct roster_stream *stream = stream_of(roster, number);
+    /* A crash may have come between the first marks and the level, and an older release may have
+     * removed segments since. */
+    if (stream == NULL || !__atomic_load_n(&stream->is_marked, __ATOMIC_RELAXED))
+        return (struct roster_span){0};
+    if (named.end[1].segment == 0) {
+        named.end[1].segment = __atomic_load_n(&stream->presumed.segment, __ATOMIC_RELAXED);
+        named.end[1].first_batch = stream->presumed.first_batch;
+    }
+    return named;
+}
+
+bool roster_lacked_mark(struct roster *roster, uint32_t number)
+{
+    const struct roster_stream *stream = stream_of(roster, number);
+    return stream != NULL && stream->lacked_mark;
+}
+
 /* ---- beginning and end ---- */
 
 struct survey {
     struct roster *roster;
     struct roster_span span[STREAMS];
+    bool is_marked[STREAMS];
     int error;
 };
 
 static bool survey_file(void *context, const char *name)
 {
     struct survey *survey = context;
-    for (uint32_t i = 0; i < STREAMS; i++)
-        (void)roster_read_mark(name, survey->roster->stream[i].number, &survey->span[i]);
+    for (uint32_t i = 0; i < STREAMS; i++) {
+        const uint32_t own = survey->roster->stream[i].number;
+        survey->is_marked[i] |=
+            roster_read_mark(name, own, &survey->span[i]) || is_empty_mark(name, own);
+    }
     struct torc_disk_segment found;
     uint32_t number;
     struct roster_stream *stream =
@@ -217,7 +264,62 @@ static bool survey_file(void *context, const char *name)
     return survey->error == 0;
 }
 
-int roster_begin(struct roster *roster, const struct segment_folder *folder, uint32_t level)
+/* False if nothing follows the head of any segment, as after a crash before the first mark. */
+static bool may_have_batches(
+    const struct segment_folder *folder, const struct roster_stream *stream)
+{
+    uint8_t start[2 * TORC_DISK_BLOCK];
+    for (uint32_t i = 0; i < stream->count; i++) {
+        const struct torc_disk_segment segment = {
+            stream->segment[i].segment, stream->segment[i].first_batch, sizeof start};
+        const int64_t bytes =
+            segment_read_cached(folder, stream->number, &segment, start, sizeof start);
+        if (bytes < 0)
+            return true;
+        for (int64_t at = TORC_DISK_BLOCK; at < bytes; at++)
+            if (start[at] != 0)
+                return true;
+    }
+    return false;
+}
+
+/* J10. The presumed segment begins behind the last batch that can fit into the newest one. The gap
+ * in the numbers then tells every later start of the loss, until the stream has been rewritten. */
+static int presume_segment(const struct segment_folder *folder, struct roster_stream *stream)
+{
+    struct roster_segment next = {.segment = 1, .first_batch = 1, .was_missing = true};
+    if (stream->count > 0) {
+        const struct roster_segment *newest = &stream->segment[stream->count - 1];
+        char name[SEGMENT_NAME];
+        struct stat file;
+        segment_name(name, stream->number, newest->segment, newest->first_batch);
+        if (fstatat(folder->fd, name, &file, 0) != 0)
+            return -errno;
+        next.segment = newest->segment + 1;
+        next.first_batch = newest->first_batch + (uint64_t)file.st_size / TORC_DISK_BLOCK;
+    }
+    stream->presumed = (struct torc_disk_segment){next.segment, next.first_batch, 0};
+    return insert(stream, next);
+}
+
+static int find_lost_marks(const struct survey *survey, enum roster_logs logs)
+{
+    const struct segment_folder *folder = survey->roster->folder;
+    struct roster_stream *stream = survey->roster->stream;
+    for (uint32_t i = 0; i < STREAMS; i++)
+        stream[i].lacked_mark = !survey->is_marked[i] && may_have_batches(folder, &stream[i]);
+    /* Whatever took Raft's mark may also have taken all files of a worker. */
+    if (stream[TORC_DISK_STREAM_RAFT].lacked_mark && logs == ROSTER_WITH_WORKERS)
+        stream[TORC_DISK_STREAM_WORKER].lacked_mark = !survey->is_marked[TORC_DISK_STREAM_WORKER];
+    int error = 0;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
+        if (stream[i].lacked_mark)
+            error = presume_segment(folder, &stream[i]);
+    return error;
+}
+
+int roster_begin(struct roster *roster, const struct segment_folder *folder, uint32_t level,
+    enum roster_logs logs)
 {
     struct survey survey = {.roster = roster};
     *roster = (struct roster){.folder = folder};
@@ -227,17 +329,19 @@ int roster_begin(struct roster *roster, const struct segment_folder *folder, uin
         roster->stream[i].is_marked = level >= ROSTER_MARK_LEVEL;
     }
     const int error = calls_names(folder->faults, folder->fd, survey_file, &survey);
+    if (error != 0 || level < ROSTER_MARK_LEVEL)
+        return error != 0 ? error : survey.error;
     for (uint32_t i = 0; i < STREAMS; i++) {
         struct roster_stream *stream = &roster->stream[i];
         const struct torc_disk_segment *end = survey.span[i].end;
-        if (end[0].segment == 0)
+        if (!survey.is_marked[i])
             continue;
         mark_name(stream->mark, stream->number, &survey.span[i]);
-        for (unsigned k = 0; k < 2 && survey.error == 0; k++)
+        for (unsigned k = 0; k < 2 && end[k].segment != 0 && survey.error == 0; k++)
             survey.error =
                 insert(stream, (struct roster_segment){end[k].segment, end[k].first_batch, true});
     }
-    return error != 0 ? error : survey.error;
+    return survey.error != 0 ? survey.error : find_lost_marks(&survey, logs);
 }
 
 int roster_raise(struct roster *roster, uint32_t level)
@@ -246,8 +350,10 @@ int roster_raise(struct roster *roster, uint32_t level)
     for (uint32_t i = 0; i < STREAMS && level >= ROSTER_MARK_LEVEL && error == 0; i++) {
         struct roster_stream *stream = &roster->stream[i];
         (void)pthread_mutex_lock(&stream->mutex);
-        stream->is_marked = true;
-        if (stream->count > 0)
+        if (!stream->is_marked && stream->count > 0) /* an earlier attempt may have left one */
+            error = mark_remove(roster->folder, stream);
+        __atomic_store_n(&stream->is_marked, error == 0, __ATOMIC_RELAXED);
+        if (error == 0 && stream->count > 0)
             error = mark_write(roster->folder, stream);
         (void)pthread_mutex_unlock(&stream->mutex);
     }

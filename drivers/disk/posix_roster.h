@@ -12,6 +12,9 @@
  * lets go of a segment before its file is removed. So no crash leaves a mark that names a missing
  * file. A rename moves the mark, which is atomic and normally needs no free space.
  *
+ * Rule J10: if the mark is gone too, nobody knows where the stream ended. A worker's stream is then
+ * presumed to have had one more segment, which is missing like any other.
+ *
  * While the directory is open, the roster also has all segments in memory, at every level (rule
  * J9).
  *
@@ -33,10 +36,12 @@ struct roster_stream {
     uint32_t count;
     struct roster_segment {
         uint64_t segment, first_batch;
-        bool was_missing;        /* already when the directory was opened */
-    } * segment;                 /* oldest first */
-    bool is_marked;              /* the directory's level allows a mark */
-    char mark[ROSTER_MARK_NAME]; /* "": there is none */
+        bool was_missing; /* already when the directory was opened */
+    } * segment;          /* oldest first */
+    bool lacked_mark;     /* when the directory was opened, although it may have had batches */
+    struct torc_disk_segment presumed; /* J10, until it has a mark again; or all 0 */
+    bool is_marked;                    /* the directory's level allows a mark */
+    char mark[ROSTER_MARK_NAME];       /* "": there is none */
 };
 
 struct roster {
@@ -44,10 +49,12 @@ struct roster {
     struct roster_stream stream[TORC_DISK_STREAMS_MAX + 1]; /* the last is the copy of Raft's log */
 };
 
+enum roster_logs { ROSTER_ONLY_RAFT, ROSTER_WITH_WORKERS };
 /* Reads the directory, and changes nothing. Call roster_end also after an error. */
-int roster_begin(struct roster *roster, const struct segment_folder *folder, uint32_t level);
+int roster_begin(struct roster *roster, const struct segment_folder *folder, uint32_t level,
+    enum roster_logs logs);
 void roster_end(struct roster *roster);
-/* The directory has reached this level: writes the first marks, if it allows them. */
+/* The directory is about to get this level: writes the first marks, if it allows them. */
 int roster_raise(struct roster *roster, uint32_t level);
 
 /* Call when the file of a START is synced; and before a segment's file is removed. */
@@ -65,5 +72,10 @@ struct roster_span {
 /* Takes the span from a file's name, if that is a mark of the stream and newer than `span`. A
  * directory that was copied over an older copy of itself has several. */
 bool roster_read_mark(const char *name, uint32_t stream, struct roster_span *span);
+/* Takes the span that the directory's marks name for a stream, and returns the one that counts. */
+struct roster_span roster_span_in_force(
+    struct roster *roster, uint32_t number, struct roster_span named);
+/* J10: true if the stream's end was unknown when the directory was opened. */
+bool roster_lacked_mark(struct roster *roster, uint32_t number);
 
 #endif

@@ -301,9 +301,10 @@ static off_t segment_settle(const struct segment_folder *folder, int fd)
 }
 
 /* The names must be on disk before the node relies on the files. */
-int segment_list(const struct segment_folder *folder, uint32_t stream,
-    struct torc_disk_segment *segment, uint32_t max)
+int segment_list(
+    struct roster *roster, uint32_t stream, struct torc_disk_segment *segment, uint32_t max)
 {
+    const struct segment_folder *folder = roster->folder;
     struct segment_names list = {.stream = stream, .max = max, .segment = segment};
     int error = calls_sync(folder->faults, folder->fd);
     if (error == 0)
@@ -312,6 +313,7 @@ int segment_list(const struct segment_folder *folder, uint32_t stream,
         (void)segment_failed(folder, "", error);
         return -TORC_EIO;
     }
+    list.span = roster_span_in_force(roster, stream, list.span);
     list_missing(folder, &list);
     for (uint32_t i = 0; i < max && i < (uint32_t)list.count; i++) {
         if (segment[i].bytes != 0)

@@ -53,9 +53,10 @@ int segment_delete(
 const char *segment_describe(const struct segment_folder *folder, uint32_t stream, uint64_t segment,
     uint64_t first_batch, int error);
 
+struct roster;
 /* As torc_disk_ops; disk_posix_error says what failed. */
-int segment_list(const struct segment_folder *folder, uint32_t stream,
-    struct torc_disk_segment *segment, uint32_t max);
+int segment_list(
+    struct roster *roster, uint32_t stream, struct torc_disk_segment *segment, uint32_t max);
 int64_t segment_read(const struct segment_folder *folder, uint32_t stream,
     const struct torc_disk_segment *segment, void *data, uint64_t bytes, uint64_t *unreadable);
 

@@ -22,13 +22,17 @@ struct verify {
 /* An absent head is no damage: a crash leaves the last segment without one. */
 static bool is_damaged(const struct log_segment *segment)
 {
-    return segment->unreadable || segment->damaged > 0 ||
+    return segment->unreadable || segment->lacks_mark || segment->damaged > 0 ||
            (segment->head != DISK_HEAD_FINE && segment->head != DISK_HEAD_ABSENT);
 }
 
 static void verdict(const struct log_segment *segment, char *text, size_t bytes)
 {
-    if (segment->is_missing)
+    if (segment->lacks_mark && segment->damaged == 0)
+        snprintf(text, bytes,
+            "%s: the log's end is unknown, since its empty file span-* is missing",
+            segment->is_missing ? "may have been deleted" : "may not be the last");
+    else if (segment->is_missing)
         snprintf(text, bytes, "is missing: its file was deleted");
     else if (segment->unreadable)
         snprintf(text, bytes, "cannot be read");

@@ -75,10 +75,14 @@ static int read_stream(const struct log_reader *reader, uint32_t stream)
     disk_scan_begin(&scan, &reader->disk->identity,
         stream == TORC_DISK_STREAM_COPY ? TORC_DISK_STREAM_RAFT : stream);
     scan.marked = disk_scan_marked(reader->disk->ops->last_stop(reader->disk), stream);
+    const bool lacks_mark = disk_posix_lacked_mark(reader->disk, stream);
+    const bool is_of_worker = stream != TORC_DISK_STREAM_RAFT && stream != TORC_DISK_STREAM_COPY;
+    const int known = result - (lacks_mark && is_of_worker); /* without a presumed segment */
     for (int i = 0; i < result; i++) {
         struct log_segment segment = {.stream = stream, .listed = listed[i]};
         segment.lacks_next = i + 1 < result && listed[i + 1].segment != listed[i].segment + 1;
-        read_segment(reader, &scan, &segment, i + 1 < result ? listed[i + 1].first_batch : 0);
+        segment.lacks_mark = lacks_mark && i + 1 == result;
+        read_segment(reader, &scan, &segment, i + 1 < known ? listed[i + 1].first_batch : 0);
     }
     free(listed);
     return result;

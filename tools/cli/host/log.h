@@ -15,8 +15,9 @@ struct log_segment {
     struct torc_disk_segment listed;
     enum disk_head head;
     bool unreadable;
-    bool is_missing;                        /* its file was deleted */
-    bool lacks_next;                        /* a later segment exists, but not the next one */
+    bool is_missing; /* its file was deleted */
+    bool lacks_mark; /* it is listed last, and the stream has lost its span mark */
+    bool lacks_next; /* a later segment exists, but not the next one */
     uint64_t batches, records, used_bytes;  /* whole; used: up to the end of the last record */
     uint64_t damaged;                       /* batches that are lost, and heads */
     uint64_t damaged_batch, damaged_offset; /* of the first damage */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Somebody deletes files of a real data directory (rules J8 and J9).
+ * Somebody deletes files of a real data directory (rules J8 to J10).
  */
+#include <fcntl.h>
 #include <glob.h>
 
+#include "drivers/disk/posix_roster.h"
 #include "engine/wire/level.h"
 #include "tests/harness/group.h"
 #include "tests/unit/drivers/disk/disk_files.h"
@@ -43,6 +45,7 @@ static void begin(struct scene *scene, uint16_t level)
     *scene = (struct scene){.faults = {.before = allow_call, .context = scene}};
     files_folder(scene->path);
     files_config(&scene->config, scene->path);
+    scene->config.streams = 2;
     scene->config.level_max = LEVEL_MAX;
     scene->config.faults = &scene->faults;
     assert_int_equal(files_open(&scene->files, &scene->config), 0);
@@ -194,6 +197,79 @@ static void an_open_directory_notices_each_deleted_file(void **unused)
     files_close(&scene.files);
 }
 
+/* Closes the directory, deletes these files and the marks, and opens it again. */
+static void lose_marks_and(struct scene *scene, const char *names)
+{
+    files_close(&scene->files);
+    (void)delete_files(scene, names);
+    (void)delete_files(scene, "span-*");
+    assert_int_equal(files_open(&scene->files, &scene->config), 0);
+    files_writer(&scene->files, 1, 1);
+}
+
+static void a_stream_without_its_mark_may_have_had_another_segment(void **unused)
+{
+    (void)unused;
+    files_stream = TORC_DISK_STREAM_WORKER;
+    for (unsigned level = LEVEL_0_4; level <= LEVEL_0_5; level++) {
+        struct scene scene;
+        struct disk_missing missing;
+        begin(&scene, (uint16_t)level);
+        lose_marks_and(&scene, "*3.seg");
+        assert_int_equal(listed_as_missing(&scene), level == LEVEL_0_5 ? 1u << 3 : 0);
+        disk_check_files(scene.files.disk, &missing); /* the new mark must not hide it */
+        assert_int_equal(listed_as_missing(&scene), level == LEVEL_0_5 ? 1u << 3 : 0);
+        end(&scene);
+    }
+    files_stream = FILES_STREAM;
+}
+
+static void a_directory_without_marks_may_have_lost_a_whole_stream(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin(&scene, LEVEL_0_5);
+    lose_marks_and(&scene, "00001-*");
+    assert_true(disk_posix_lacked_mark(scene.files.disk, TORC_DISK_STREAM_RAFT));
+    files_stream = TORC_DISK_STREAM_WORKER;
+    assert_int_equal(listed_as_missing(&scene), 1u << 1);
+    files_stream = FILES_STREAM;
+    end(&scene);
+}
+
+/* Reads the marks as a start would, if the process ended before this system call. */
+static int look_for_marks(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    struct scene *scene = context;
+    const struct segment_folder folder = {.path = scene->path, .fd = open(scene->path, O_RDONLY)};
+    struct roster roster;
+    (void)call;
+    (void)bytes;
+    assert_int_equal(roster_begin(&roster, &folder, LEVEL_0_5, ROSTER_WITH_WORKERS), 0);
+    scene->looks += roster_lacked_mark(&roster, files_stream);
+    roster_end(&roster);
+    (void)close(folder.fd);
+    return 0;
+}
+
+static void no_crash_looks_like_a_lost_mark(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin(&scene, LEVEL_0_5);
+    lose_marks_and(&scene, "*.seg");
+    scene.faults.before = look_for_marks;
+    add_segment(&scene);
+    const struct torc_disk_request last = {.what = TORC_DISK_DELETE, .segment = 1};
+    struct torc_disk *disk = scene.files.disk;
+    assert_int_equal(disk->ops->submit(disk, &last, 1), 1);
+    while (disk->ops->complete(disk, 0, &(struct torc_disk_completion){0}, 1) == 0)
+        (void)usleep(100);
+    assert_int_equal(disk->ops->list(disk, 0, NULL, 0), 0);
+    assert_int_equal(scene.looks, 0);
+    end(&scene);
+}
+
 TEST_GROUP(disk_missing)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +278,9 @@ TEST_GROUP(disk_missing)
         cmocka_unit_test(no_crash_looks_like_a_missing_file),
         cmocka_unit_test(a_disk_that_is_too_full_for_a_rename_still_frees_segments),
         cmocka_unit_test(an_open_directory_notices_each_deleted_file),
+        cmocka_unit_test(a_stream_without_its_mark_may_have_had_another_segment),
+        cmocka_unit_test(a_directory_without_marks_may_have_lost_a_whole_stream),
+        cmocka_unit_test(no_crash_looks_like_a_lost_mark),
     };
     return GROUP_RUN(tests);
 }
