@@ -470,7 +470,7 @@ enum command_step_type {
     COMMAND_COPY_FOUND = 12,     /* its members are given up, and it may no longer start empty */
     COMMAND_REVIVE = 13,         /* it continues from this member's copy */
     COMMAND_SEARCH_ENDS = 14,    /* it goes on as it would without copies */
-    COMMAND_RESUME_TRUSTED = 15, /* as RESUME, from a log that no other one confirms (rule 10e) */
+    COMMAND_RESUME_TRUSTED = 15, /* as RESUME, but no second holder confirms it (10e, N10) */
     /* From level 5 on. */
     COMMAND_STRIKE = 16,  /* this member is no longer a holder (N2) */
     COMMAND_GIVE_UP = 17, /* by its on_loss, a chain that nobody serves may start empty (N7) */

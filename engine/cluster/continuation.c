@@ -4,6 +4,7 @@
  *
  *                                                 on_loss: wait    empty     salvage
  *   a holder has a log that is proven, or trusted          resume  resume    resume
+ *   a dropped member confirms it, after data_away          resume  resume    resume
  *   an operator has accepted the loss                      the newest log or stale copy, or empty
  *   a holder is up, and its log lacks that proof           wait    wait      wait
  *   all holders are down                                   wait    empty     wait
@@ -17,35 +18,29 @@
 /* The sum of the holders' reports. Each pointer is NULL if there is no such log. */
 struct logs {
     struct log_tally tally;
-    const struct copy_end *sound;   /* the longest of those that are whole or torn */
+    const struct holder_report *undamaged[STATE_HOLDERS_MAX + STATE_DROPPED_MAX];
+    unsigned count;                 /* of those */
+    struct log_choice sound;        /* among them */
     const struct copy_end *best;    /* from which the chain would resume */
     const struct copy_end *useless; /* of a former member that is to be struck off */
     unsigned missing;               /* holders that have no copy */
-    uint16_t silent;
+    uint16_t silent, absent;
 };
-
-/* Epochs come first: a log that lost a CUT with its end has entries that the chain dropped. */
-static const struct copy_end *longer(const struct copy_end *one, const struct copy_end *other)
-{
-    if (one == NULL)
-        return other;
-    const bool wins =
-        other->epoch != one->epoch ? other->epoch > one->epoch : other->number > one->number;
-    return wins ? other : one;
-}
 
 static struct logs sum_up(
     const struct state *state, uint32_t place, const struct chain_evidence *evidence)
 {
-    struct logs logs = {.silent = STATE_NO_SLOT};
+    struct logs logs = {.silent = STATE_NO_SLOT, .absent = STATE_NO_SLOT};
     for (unsigned i = 0; i < state_holders_of(state, place); i++) {
         const struct state_holder holder = state_holder(state, place, i);
         const struct state_member *member = &state->member[holder.slot];
         const struct holder_report *report = &evidence->holder[i];
         const bool is_missing = (report->suspect & WIRE_KEPT_NOTHING) != 0;
-        if (member->state != STATE_UP || state_was_lost(member))
+        if (state_was_lost(member))
             continue;
-        if (!report->is_known) {
+        if (member->state != STATE_UP) {
+            logs.absent = holder.slot;
+        } else if (!report->is_known) {
             logs.silent = holder.slot;
         } else if (holder.is_former && ((is_missing && !holder.has_restarted) ||
                                            (report->suspect & WIRE_KEPT_AHEAD) != 0)) {
@@ -54,18 +49,55 @@ static struct logs sum_up(
             /* A copy that has stayed in memory does not depend on what a disk has kept. */
             const unsigned suspect = holder.has_restarted ? report->suspect : WIRE_KEPT_PROVEN;
             logs.missing += is_missing;
-            logs.best = longer(logs.best, &report->log);
+            logs.best = copy_newer(logs.best, &report->log);
             if (log_tally_add(&logs.tally, suspect, report->log.number, report->committed))
-                logs.sound = longer(logs.sound, &report->log);
+                logs.undamaged[logs.count++] = report;
         }
     }
+    logs.sound = log_choose(logs.undamaged, logs.count);
     /* A damaged log may be longer for want of the record that cut it, and during a split it may
      * lack half of the keys. Otherwise it counts if the others lack committed entries (rule 10d).
      */
-    if (logs.sound != NULL &&
-        (!log_tally_shows_loss(&logs.tally) || state_is_halving(state, place)))
-        logs.best = logs.sound;
+    if (logs.count > 0 && (!log_tally_shows_loss(&logs.tally) || state_is_halving(state, place)))
+        logs.best = logs.sound.log;
     return logs;
+}
+
+struct confirmation {
+    const struct copy_end *log; /* from which the chain may resume, or NULL */
+    uint8_t obstacle;           /* enum resume_obstacle, while it does not */
+};
+
+/*
+ * N10: adds the logs of dropped members to those of the holders, which do not suffice alone. Even
+ * if a holder's disk has lost its end, the chain must keep each write from before the drop. Either
+ * a dropped member still has them all, or the holder's log visibly goes on behind them.
+ */
+static struct confirmation confirm(
+    const struct state_dropped *dropped, struct logs logs, const struct chain_evidence *evidence)
+{
+    const uint8_t lack = logs.absent != STATE_NO_SLOT ? OBSTACLE_ABSENT : OBSTACLE_DAMAGE;
+    if (logs.sound.log == NULL)
+        return (struct confirmation){.obstacle = lack};
+    uint64_t committed = logs.tally.committed;
+    bool is_confirmed = false;
+    for (unsigned i = 0; i < dropped->count; i++) {
+        const struct holder_report *report = &evidence->dropped[i];
+        if (!report->is_known || (report->suspect & WIRE_KEPT_AHEAD) != 0)
+            continue;
+        const bool is_complete =
+            (report->suspect & (WIRE_KEPT_DAMAGED | WIRE_KEPT_NOTHING | WIRE_KEPT_PARTIAL)) == 0;
+        if (is_complete)
+            logs.undamaged[logs.count++] = report;
+        is_confirmed |= is_complete || logs.sound.log->epoch >= dropped->epoch;
+        committed = report->committed > committed ? report->committed : committed;
+    }
+    const struct log_choice choice = log_choose(logs.undamaged, logs.count);
+    if (committed > choice.log->number)
+        return (struct confirmation){.obstacle = OBSTACLE_SHORT_LOG};
+    if (!is_confirmed || choice.is_unsure)
+        return (struct confirmation){.obstacle = lack};
+    return (struct confirmation){choice.log, OBSTACLE_GRACE};
 }
 
 /* True if no member is down that may have a stale copy. */
@@ -109,9 +141,11 @@ struct continuation continuation_decide(
     TORC_ASSERT(state_full_up(state, place) == 0);
     const struct logs logs = sum_up(state, place, evidence);
     const struct copy_end *stale = &evidence->stale;
-    const struct continuation next = {.silent = logs.silent,
+    struct continuation next = {.silent = logs.silent,
+        .absent = logs.absent,
+        .obstacle = logs.silent != STATE_NO_SLOT ? OBSTACLE_UNREPORTED : OBSTACLE_NONE,
         .prefers_stale =
-            evidence->stale_state != WIRE_COPY_NONE && longer(logs.best, stale) == stale};
+            evidence->stale_state != WIRE_COPY_NONE && copy_newer(logs.best, stale) == stale};
     const bool has_all_reports = logs.silent == STATE_NO_SLOT;
     const bool is_accepted = (state->chain[place].flags & STATE_CHAIN_RESET) != 0;
     const bool seeks = state_seeks_copy(state, place);
@@ -121,15 +155,23 @@ struct continuation continuation_decide(
         return take(next, COMMAND_STRIKE, logs.useless);
     /* N6. A torn end may also be a lost one, so a log that is about to be reported is worth the
      * wait. */
-    if ((logs.tally.whole > 0 || has_all_reports) && log_tally_suffices(&logs.tally, state, place))
+    const bool needs_all_holders =
+        logs.sound.is_unsure && (!has_all_reports || logs.absent != STATE_NO_SLOT);
+    if ((logs.tally.whole > 0 || has_all_reports) && !needs_all_holders &&
+        log_tally_suffices(&logs.tally, state, place))
         return take(next, COMMAND_RESUME, logs.best);
     if (!has_all_reports)
         return next;
     if (is_accepted && !seeks)
         return logs.best != NULL ? take(next, COMMAND_RESUME, logs.best) : next;
     /* Rule 10e: if disks keep what they have synced, each holder has all committed entries. */
-    if (evidence->trusts_sync && logs.sound != NULL && !log_tally_shows_loss(&logs.tally))
-        return take(next, COMMAND_RESUME_TRUSTED, logs.sound);
+    if (evidence->trusts_sync && logs.count > 0 && !log_tally_shows_loss(&logs.tally))
+        return take(next, COMMAND_RESUME_TRUSTED, logs.sound.log);
+    /* N10. The absent holder is worth a wait, since only its log can confirm the latest writes. */
+    const struct confirmation confirmation = confirm(&state->chain[place].dropped, logs, evidence);
+    if (confirmation.log != NULL && evidence->has_waited)
+        return take(next, COMMAND_RESUME_TRUSTED, confirmation.log);
+    next.obstacle = confirmation.obstacle;
 
     /* N7: all that follows gives data up. A cache takes no stale copy, which would bring deleted
      * values back. */

@@ -393,7 +393,7 @@ bool state_chain_is_sound(const struct state_chain *chain, const struct ring_rep
             if (replica[j].member == replica[i].member)
                 return false;
     }
-    return former_is_sound(chain, replica, slots);
+    return former_is_sound(chain, replica, slots) && state_dropped_are_sound(chain, slots);
 }
 
 /* What holds between two commands. */

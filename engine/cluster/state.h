@@ -8,6 +8,7 @@
  *   state.c          apply; form                 state_chains.c   steps of chains, and chains whose
  *   state_image.c    snapshots, digest                            members come and go
  *   state_holders.c  who has every committed write, and which chains are read-only
+ *   state_dropped.c  the members without which a chain has gone on
  *   state_classes.c  classes, their first chains, and their retirement
  *   state_settings.c replicas, durability and on_loss that change
  *   state_accounts.c accounts
@@ -111,6 +112,15 @@ struct COMMAND_PACKED state_former {
     uint16_t slot[TORC_REPLICAS_MAX]; /* in the order in which they left */
 };
 
+/* The last members that a chain on disk has gone on without, until it is complete again (N10). */
+#define STATE_DROPPED_MAX 2u
+struct COMMAND_PACKED state_dropped {
+    uint64_t epoch; /* a log with an entry of this epoch has all that they had as holders */
+    uint8_t count;
+    uint8_t are_consulted;            /* 1: the chain waits for a second log, and theirs count */
+    uint16_t slot[STATE_DROPPED_MAX]; /* in the order in which they were dropped */
+};
+
 /* How a chain went on when it gave up acknowledged writes (N7). */
 enum state_loss_kind {
     STATE_LOSS_EMPTY,
@@ -143,6 +153,7 @@ struct state_chain {
     uint64_t epoch;   /* chain epoch */
     uint64_t begun;   /* epoch at which it began empty, or was divided; 0: never claimed */
     uint64_t revived; /* epoch at which it last continued from a stale copy; 0: it has not */
+    uint64_t stamp;   /* epoch at which it last resumed (N11); 0 below level 6 */
     uint8_t length;   /* full members; 0: all were lost, or never claimed */
     uint8_t joined;   /* 1: a joiner stands behind them */
     uint8_t leaver;   /* 1 + position of the full member that is to give the chain up; 0: none */
@@ -157,6 +168,7 @@ struct state_chain {
     struct state_resumed resumed;
     struct state_former former;
     struct state_loss loss;
+    struct state_dropped dropped;
 };
 
 /* The partitions that an operator has asked for, and the division that is under way. */
@@ -477,6 +489,15 @@ struct state_holder state_holder(const struct state *state, uint32_t place, unsi
 bool state_is_holder(const struct state *state, uint32_t place, uint16_t slot);
 /* True for a holder that is no full member. It may be the joiner. */
 bool state_is_former(const struct state *state, uint32_t place, uint16_t slot);
+/* N10: true if the chain has dropped this member, and now asks for its log. */
+bool state_consults(const struct state *state, uint32_t place, uint16_t slot);
+/* True for a member outside the chain from whose copy it may resume. Such a copy changes only when
+ * its member joins, so a report of it counts for one chain epoch. */
+static inline bool state_holds_copy(const struct state *state, uint32_t place, uint16_t slot)
+{
+    return state_is_former(state, place, slot) ||
+           (state->chain[place].dropped.are_consulted != 0 && state_consults(state, place, slot));
+}
 /* N1: true if the chain has as many full members as a commit needs. */
 bool state_has_enough_members(const struct state *state, uint32_t place);
 /* N1: true if the chain takes no writes before this former member has joined it again. */

@@ -43,6 +43,7 @@ void state_chain_cut(struct state *state, uint32_t place, int position)
     struct state_chain *chain = &state->chain[place];
     struct ring_replica *at = state_replicas(state, place);
     TORC_ASSERT(position >= 0 && position < chain->length);
+    const uint16_t slot = at[position].member;
     for (int i = position; i + 1 < chain->length + chain->joined; i++)
         at[i] = at[i + 1];
     at[chain->length + chain->joined - 1] = (struct ring_replica){0};
@@ -50,6 +51,7 @@ void state_chain_cut(struct state *state, uint32_t place, int position)
     const unsigned before = (1u << position) - 1u;
     chain->restarted = (uint16_t)((chain->restarted & before) | (chain->restarted >> 1 & ~before));
     chain->leaver = 0;
+    state_dropped_add(state, place, slot);
 }
 
 void state_chain_drop(struct state *state, uint32_t place)
@@ -78,6 +80,7 @@ void state_chain_vacate(struct state *state, uint32_t place)
     while (chain->length > 0)
         state_chain_cut(state, place, 0);
     chain->former = (struct state_former){0};
+    chain->dropped = (struct state_dropped){0};
     chain->flags &= (uint8_t)~STATE_CHAIN_SHORT;
 }
 
@@ -104,6 +107,8 @@ void state_strip(struct state *state, uint16_t slot, bool disk, struct state_res
             state_holder_restarts(state, p, slot);
         else if (holds)
             state_holder_strike(state, p, slot);
+        if (!disk)
+            state_dropped_forget(state, p, slot);
         if (joins || holds)
             state_touch(state, p, result);
     }
@@ -403,6 +408,8 @@ static void chain_continue_with(struct state *state, uint32_t place, struct ring
         state_holder_leaves(state, place, 0);
     state_former_forget(state, place, replica.member);
     state_replicas(state, place)[0] = replica;
+    if (state->level >= LEVEL_0_6)
+        chain->stamp = state->epoch + 1;
     chain->length = 1;
     chain->flags &= STATE_CHAIN_READ_ONLY | STATE_CHAIN_FORCED;
 }
@@ -445,7 +452,7 @@ static bool continuation_apply(
         return true;
     default:
         TORC_ASSERT(step->type == COMMAND_RESUME || step->type == COMMAND_RESUME_TRUSTED);
-        if (!state_is_holder(state, p, step->slot))
+        if (!state_is_holder(state, p, step->slot) && !state_consults(state, p, step->slot))
             return false;
         if (chain->resumed.ahead != 0) /* that record stays, so no further loss would show */
             state_note_loss(state, p, result);
@@ -454,6 +461,7 @@ static bool continuation_apply(
         chain_continue_with(state, p, named);
         if (is_accepted) { /* N7: the other logs may have writes that are given up now */
             chain->former = (struct state_former){0};
+            chain->dropped = (struct state_dropped){0};
             state_count_loss(state, p, STATE_LOSS_UNPROVEN_LOG);
         }
         return true;

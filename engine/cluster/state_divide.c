@@ -243,6 +243,7 @@ static void division_end(struct state *state, uint16_t share, struct state_resul
     const uint32_t parent = state_dividing(state), child = insert_place(state, class);
     const unsigned length = state->chain[parent].length;
     state->chain[parent].begun = division->epoch;
+    state->chain[parent].dropped.epoch = 0; /* each log of a half has all earlier writes */
     state->chain[parent].leaver = 0;
     state->chain[parent].resumed = (struct state_resumed){0};
     state->chain[parent].flags &= (uint8_t)~STATE_CHAIN_CAPPED;

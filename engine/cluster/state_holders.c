@@ -80,13 +80,13 @@ void state_holder_leaves(struct state *state, uint32_t place, int position)
 {
     struct state_former *former = &state->chain[place].former;
     const struct state_holder holder = state_holder(state, place, (unsigned)position);
+    if (state->level >= LEVEL_0_5) {
+        if (former->count == TORC_REPLICAS_MAX)
+            former_remove(former, 0);
+        former->restarted |= (uint8_t)(holder.has_restarted << former->count);
+        former->slot[former->count++] = holder.slot;
+    }
     state_chain_cut(state, place, position);
-    if (state->level < LEVEL_0_5)
-        return;
-    if (former->count == TORC_REPLICAS_MAX)
-        former_remove(former, 0);
-    former->restarted |= (uint8_t)(holder.has_restarted << former->count);
-    former->slot[former->count++] = holder.slot;
 }
 
 void state_holder_restarts(struct state *state, uint32_t place, uint16_t slot)
@@ -131,6 +131,7 @@ void state_holder_strike(struct state *state, uint32_t place, uint16_t slot)
     if (position >= 0)
         state_chain_cut(state, place, position);
     state_former_forget(state, place, slot);
+    state_dropped_add(state, place, slot);
     /* Rule 10a: its log can no longer confirm those of the others. */
     if (state_class_of(state, place)->durability == RING_DURABILITY_DISK &&
         state_full_up(state, place) == 0)
@@ -241,5 +242,7 @@ void state_follow_holders(struct state *state, struct state_result *result)
             state_holder_strike(state, p, chain->former.slot[0]);
         if (state_is_read_only(state, p) && state_full_up(state, p) == 0)
             follow_waiting(state, p, result);
+        if (chain->dropped.count > 0)
+            state_follow_dropped(state, p, result);
     }
 }

@@ -158,6 +158,8 @@ static size_t chain_write(
         .resumed = chain->resumed,
         .former = chain->former,
         .loss = chain->loss,
+        .stamp = chain->stamp,
+        .dropped = chain->dropped,
         .revived = (uint32_t)chain->revived,
         .revived_high = (uint16_t)(chain->revived >> 32),
         .quota = chain->quota};

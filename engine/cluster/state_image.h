@@ -10,7 +10,7 @@
  *   version 4   has longer records, and its head says whether accounts follow
  *   version 5   has longer chains, from level 3 on
  *   version 6   has longer chains again, from level 5 on
- *   version 7   has a longer head and longer members, from level 6 on
+ *   version 7   has a longer head, and longer members and chains, from level 6 on
  */
 #ifndef CLUSTER_STATE_IMAGE_H
 #define CLUSTER_STATE_IMAGE_H
@@ -115,6 +115,9 @@ struct COMMAND_PACKED image_chain {
     /* From version 6 on. */
     struct state_former former;
     struct state_loss loss;
+    /* From version 7 on. */
+    uint64_t stamp;
+    struct state_dropped dropped;
     /* struct image_replica[N + 2] of its class */
 };
 
@@ -135,7 +138,7 @@ static inline struct image_sizes image_sizes_of(uint16_t version)
             .member = offsetof(struct image_member, file),
             .chain = version == IMAGE_LONG      ? offsetof(struct image_chain, resumed)
                      : version == IMAGE_RESUMED ? offsetof(struct image_chain, former)
-                                                : sizeof(struct image_chain),
+                                                : offsetof(struct image_chain, stamp),
             .class = sizeof(struct image_class)};
     return (struct image_sizes){.head = offsetof(struct image_head, has_accounts),
         .member = offsetof(struct image_member, name) + COMMAND_NAME,

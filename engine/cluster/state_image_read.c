@@ -237,6 +237,8 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .resumed = record.resumed,
         .former = record.former,
         .loss = record.loss,
+        .stamp = record.stamp,
+        .dropped = record.dropped,
         .quota = record.quota};
 }
 

@@ -52,6 +52,14 @@ void state_former_forget(struct state *state, uint32_t place, uint16_t slot);
 /* Applies N1 and N2 to all chains. It follows each command that has changed anything. */
 void state_follow_holders(struct state *state, struct state_result *result);
 
+/* N10: call when a member ceases to be a holder, though it may have its log. */
+void state_dropped_add(struct state *state, uint32_t place, uint16_t slot);
+/* Call when a member has lost its disk, or is removed. The chain need not have dropped it. */
+void state_dropped_forget(struct state *state, uint32_t place, uint16_t slot);
+/* Decides whom a chain goes on remembering, and whether it asks for their logs. */
+void state_follow_dropped(struct state *state, uint32_t place, struct state_result *result);
+bool state_dropped_are_sound(const struct state_chain *chain, uint16_t slots);
+
 void state_apply_files(
     struct state *state, const struct command_files *command, struct state_result *result);
 /* Sets one key of the policy for an operator, whatever the files say. */

@@ -373,6 +373,7 @@ void state_apply_remove(
             if (state_is_halving(state, p) && state_is_former(state, p, slot))
                 state_touch(state, p, result); /* it may commit its DIVIDE now (D13) */
             state_former_forget(state, p, slot);
+            state_dropped_forget(state, p, slot);
             if (state->chain[p].lost == slot)
                 state->chain[p].lost = STATE_NO_SLOT;
         }

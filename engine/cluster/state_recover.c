@@ -34,8 +34,11 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
         if (state_is_retired(state, p))
             continue;
         state_count_loss(state, p, STATE_LOSS_FORCED);
-        if (state->level >= LEVEL_0_6)
+        if (state->level >= LEVEL_0_6) {
             state->chain[p].flags |= STATE_CHAIN_FORCED;
+            state->chain[p].stamp =
+                state->epoch; /* N11: the surviving log may be an outdated one */
+        }
     }
     if (state->division.phase == RING_DIVISION_PREPARES) /* as with any new chain epoch */
         state->division.phase = RING_DIVISION_NONE;

@@ -44,6 +44,7 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
     const struct state_chain *chain = &state->chain[partition];
     struct ring_chain_spec out = {.epoch = chain->epoch,
         .begun = chain->begun,
+        .stamp = chain->stamp,
         .length = state_halted(state, partition) ? 0 : chain->length,
         .joined = chain->joined,
         .lagging = (uint8_t)state_chain_lag(state, partition),
@@ -136,7 +137,7 @@ struct ring *build_ring(struct membership *m, void *memory)
             continue;
         changed[p / 64] |= UINT64_C(1) << p % 64;
         m->ring.chain[p] = ring_chain_of(state, p);
-        if (state_is_former(state, p, self)) {
+        if (state_holds_copy(state, p, self)) {
             m->ring.chain[p].flags |= RING_CHAIN_HOLDER;
             m->ring.has_held_copies = true;
         }

@@ -198,7 +198,7 @@ static void report_copies(struct membership *m, const struct peer *leader)
     for (unsigned i = 0; i < COPY_PAGES && (i == 0 || m->stale.next_page != 0); i++) {
         reporting.facts = stale_next_page(m, reporting.out.fact);
         if (leader == NULL)
-            revive_note_page(m, own_id(m), reporting.out.fact, reporting.facts);
+            (void)copy_table_note(m, own_id(m), reporting.out.fact, reporting.facts);
         reporting_flush(&reporting);
     }
 }
@@ -209,8 +209,8 @@ static uint64_t held_occasion(const struct membership *m)
     return m->ring.adopted + raft_term(m->consensus.raft);
 }
 
-/* Continues the reports of the chains of which this node is a former member. Returns true if the
- * next step has to go on with them. */
+/* Continues the reports of the chains of which this node is a former or dropped member. Returns
+ * true if the next step has to go on with them. */
 static bool report_held(struct membership *m, const struct peer *leader)
 {
     struct reporting reporting = {.m = m, .leader = leader};
@@ -221,13 +221,13 @@ static bool report_held(struct membership *m, const struct peer *leader)
     if (m->stale.next_held == 0)
         m->stale.held_listed = m->stale.held_begun;
     for (uint32_t i = 0; i < batch.count; i++) {
-        if (reporting.facts + HELD_FACTS > WIRE_FACTS_MAX)
+        if (reporting.facts + HELD_FACTS_MAX > WIRE_FACTS_MAX)
             reporting_flush(&reporting);
         struct wire_fact *fact = &reporting.out.fact[reporting.facts];
-        held_facts(m, &batch.held[i], fact);
-        reporting.facts += HELD_FACTS;
+        const unsigned count = held_facts(m, &batch.held[i], fact);
+        reporting.facts += count;
         if (leader == NULL)
-            recovered_note_held(m, own_id(m), fact);
+            (void)copy_table_note(m, own_id(m), fact, count);
     }
     reporting_flush(&reporting);
     return batch.count != 0 && m->stale.held_listed != held_occasion(m);

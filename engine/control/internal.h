@@ -134,14 +134,14 @@ struct ring *build_ring(struct membership *m, void *memory);
 
 /* Tells the workers which recovered logs are ahead of their chains. Call it before each ring. */
 void kept_logs_protect(const struct membership *m);
-#define KEPT_FACTS_MAX 3
+#define KEPT_FACTS_MAX 5
 /* Fills in what this node reports of its recovered log of a chain. Returns the number of facts. */
 unsigned kept_logs_facts(
     const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX]);
 
-/* This node's copies of some chains of which it is a former member, by rising place. */
-#define HELD_FACTS 4u /* of each */
-#define HELD_BATCH 160u
+/* This node's copies of some chains that it has left (state_holds_copy), by rising place. */
+#define HELD_FACTS_MAX 6u /* of each */
+#define HELD_BATCH     160u
 struct held_batch {
     uint32_t count;
     struct held_copy {
@@ -151,7 +151,8 @@ struct held_batch {
 };
 /* Collects the next such chains in turn. */
 void held_collect(struct membership *m, struct held_batch *batch);
-void held_facts(
-    const struct membership *m, const struct held_copy *held, struct wire_fact fact[HELD_FACTS]);
+/* Returns the number of facts; 0: the copy cannot be reported yet. */
+unsigned held_facts(const struct membership *m, const struct held_copy *held,
+    struct wire_fact fact[HELD_FACTS_MAX]);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A member that restarted with logs: what it reports of them to the leader (resume_chains.c), and
- * which of them its workers must leave alone. A former member of a chain reports its copy in a
- * similar way, whether or not it has restarted.
+ * A member that restarted with logs: what it reports of them to the leader (copy_table.c), and
+ * which of them its workers must leave alone. A former or dropped member of a chain reports its
+ * copy in a similar way, whether or not it has restarted.
  */
+#include <string.h>
+
 #include "engine/control/internal.h"
 
 static bool is_present(const struct shared_kept *kept)
@@ -91,13 +93,28 @@ static uint64_t last_commit_of(const struct state_chain *chain, const struct sha
     return counts ? kept->last_commit.index : 0;
 }
 
+/* Fills in the facts with which a report ends from level 6 on, and returns their number. */
+static unsigned lineage_facts(
+    const struct state *state, uint32_t name, const struct lineage *lineage, struct wire_fact *fact)
+{
+    uint64_t earlier;
+    if (state->level < LEVEL_0_6)
+        return 0;
+    memcpy(&earlier, lineage->earlier, sizeof earlier);
+    fact[0] = (struct wire_fact){
+        .partition = name, .what = WIRE_FACT_LOG_STAMP, .chain_epoch = lineage->stamp};
+    fact[1] = (struct wire_fact){
+        .partition = name, .what = WIRE_FACT_LOG_EARLIER, .chain_epoch = earlier};
+    return 2;
+}
+
 unsigned kept_logs_facts(
     const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX])
 {
     const struct state *state = &m->state;
     const uint16_t self = own_slot(m);
     if (m->control->shared->kept == NULL || self == STATE_NO_SLOT ||
-        state_is_former(state, place, self))
+        state_holds_copy(state, place, self))
         return 0;
     const bool is_awaited = state_awaits_log(state, place, self);
     if (!is_awaited && state_position(state, place, self) >= 0)
@@ -121,10 +138,13 @@ unsigned kept_logs_facts(
         fact[count++] = (struct wire_fact){.partition = name,
             .what = WIRE_FACT_KEPT_COMMIT,
             .chain_epoch = last_commit_of(&state->chain[place], kept)};
-    return count;
+    else if (has_log && state->level >= LEVEL_0_6)
+        fact[count++] = (struct wire_fact){
+            .partition = name, .what = WIRE_FACT_KEPT_COMMIT, .chain_epoch = kept->committed};
+    return has_log ? count + lineage_facts(state, name, &kept->lineage, fact + count) : count;
 }
 
-/* ---- as a former member (N2) ---- */
+/* ---- as a former or dropped member (N2, N10) ---- */
 
 static struct held_copy *held_at(struct held_batch *batch, uint32_t place)
 {
@@ -174,7 +194,7 @@ void held_collect(struct membership *m, struct held_batch *batch)
     /* Only once the workers have the chain's epoch has the replica become a copy. */
     uint32_t p = m->stale.next_held;
     for (; p < state->places && batch->count < HELD_BATCH; p++)
-        if (state_is_former(state, p, self) && state->chain[p].epoch <= m->ring.adopted)
+        if (state_holds_copy(state, p, self) && state->chain[p].epoch <= m->ring.adopted)
             batch->held[batch->count++] = (struct held_copy){.place = p};
     if (batch->count > 0 && !held_find_copies(m, batch))
         batch->count = 0;
@@ -182,33 +202,62 @@ void held_collect(struct membership *m, struct held_batch *batch)
         m->stale.next_held = p < state->places ? p : 0;
 }
 
-void held_facts(
-    const struct membership *m, const struct held_copy *held, struct wire_fact fact[HELD_FACTS])
+/* Returns the enum wire_kept_suspect of a former member's copy. If that is still the log that it
+ * has recovered, fills in the copy from there. */
+static unsigned judge_as_former(const struct membership *m, uint32_t place,
+    const struct shared_kept *kept, struct stale_copy *copy)
 {
-    const struct state_chain *chain = &m->state.chain[held->place];
-    const uint32_t name = state_name_of(&m->state, held->place);
-    const bool has_restarted = state_awaits_log(&m->state, held->place, own_slot(m));
-    const struct shared_kept *kept =
-        has_restarted ? shared_kept_named(m->control->shared, name) : NULL;
-    struct stale_copy copy = held->copy;
-    unsigned suspect;
-    if (copy.state != WIRE_COPY_NONE && !is_present(kept)) {
+    if (copy->state != WIRE_COPY_NONE && !is_present(kept)) {
         /* It has not restarted, or it has begun to join since, which may have changed its log. */
-        suspect = kept != NULL ? kept->suspect : 0;
-        if (copy.is_behind)
-            suspect = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED;
-    } else {
-        suspect = suspect_of(m, held->place, kept);
-        copy = (struct stale_copy){0};
-        if (kept != NULL && (suspect & WIRE_KEPT_NOTHING) == 0)
-            copy = (struct stale_copy){
-                .last_epoch = kept->last_epoch, .last = kept->last, .worker = kept->worker};
+        if (copy->is_behind)
+            return WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED;
+        return kept != NULL ? kept->suspect : 0;
     }
-    const uint64_t value[HELD_FACTS] = {
-        chain->epoch, copy.last, copy.last_epoch, last_commit_of(chain, kept)};
-    for (unsigned i = 0; i < HELD_FACTS; i++)
+    const unsigned suspect = suspect_of(m, place, kept);
+    *copy = (struct stale_copy){0};
+    if (kept != NULL && (suspect & WIRE_KEPT_NOTHING) == 0)
+        *copy = (struct stale_copy){.number = kept->committed,
+            .last_epoch = kept->last_epoch,
+            .last = kept->last,
+            .lineage = kept->lineage,
+            .worker = (uint8_t)kept->worker};
+    return suspect;
+}
+
+/* The same for a dropped member. Only its worker knows whether it has trimmed a recovered log. */
+static unsigned judge_as_dropped(const struct membership *m, uint32_t place,
+    const struct shared_kept *kept, const struct stale_copy *copy)
+{
+    const unsigned suspect = is_present(kept) ? suspect_of(m, place, kept) : 0;
+    if (copy->state == WIRE_COPY_NONE)
+        return suspect | WIRE_KEPT_NOTHING;
+    return copy->on_disk == COPY_SYNCED ? suspect : suspect | WIRE_KEPT_PARTIAL;
+}
+
+unsigned held_facts(
+    const struct membership *m, const struct held_copy *held, struct wire_fact fact[HELD_FACTS_MAX])
+{
+    const struct state *state = &m->state;
+    const struct state_chain *chain = &state->chain[held->place];
+    const uint32_t name = state_name_of(state, held->place);
+    const bool is_former = state_is_former(state, held->place, own_slot(m));
+    const bool may_be_recovered = !is_former || state_awaits_log(state, held->place, own_slot(m));
+    const struct shared_kept *kept =
+        may_be_recovered ? shared_kept_named(m->control->shared, name) : NULL;
+    struct stale_copy copy = held->copy;
+    /* N6: if the chain resumed from this copy now, a crash would bring back what it has cut off. */
+    if (is_former && copy.on_disk == COPY_UNCUT)
+        return 0;
+    const unsigned suspect = is_former ? judge_as_former(m, held->place, kept, &copy)
+                                       : judge_as_dropped(m, held->place, kept, &copy);
+    const bool is_damaged = (suspect & WIRE_KEPT_DAMAGED) != 0;
+    const uint64_t value[] = {chain->epoch, copy.last, copy.last_epoch,
+        is_damaged ? last_commit_of(chain, kept) : copy.number};
+    const unsigned count = sizeof value / sizeof *value;
+    for (unsigned i = 0; i < count; i++)
         fact[i] = (struct wire_fact){
             .partition = name, .what = (uint8_t)(WIRE_FACT_HELD + i), .chain_epoch = value[i]};
     fact[0].suspect = (uint8_t)suspect;
     fact[0].worker = copy.worker;
+    return count + lineage_facts(state, name, &copy.lineage, fact + count);
 }

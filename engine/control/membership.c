@@ -117,10 +117,8 @@ static void take(struct membership *m, struct arena *arena)
     transfers_text_create(m, arena, places);
     m->leader.awaited_ns = ARENA_ARRAY(arena, uint64_t, places);
     m->stale.covered = ARENA_ARRAY(arena, uint32_t, members);
-    m->stale.newest = ARENA_ARRAY(arena, struct surveyed_copy, places);
     m->leader.has_logs = control->config.logs || spec->class.durability == RING_DURABILITY_DISK;
-    m->leader.recovered =
-        ARENA_ARRAY(arena, struct recovered_chain, (size_t)places * (replicas + 2u));
+    m->leader.copies = ARENA_ARRAY(arena, struct copy_record, (size_t)places * (replicas + 2u));
 }
 
 struct membership *membership_create(

@@ -10,7 +10,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
   'leader/digests_member.c', 'leader/divide.c',
   'leader/isolated.c', 'leader/joiners.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/order.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
-  'leader/racks.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c',
+  'leader/racks.c', 'leader/restarts.c', 'leader/copy_table.c', 'leader/services.c',
   'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c', 'leader/spread.c',
   'leader/handover.c', 'leader/reached.c', 'leader/view.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')

@@ -18,11 +18,7 @@
 #include "engine/wire/control.h"
 
 struct membership;
-
-struct surveyed_copy {
-    struct stale_copy copy; /* without `begun` */
-    uint16_t slot;          /* of its member */
-};
+struct copy_record;
 
 struct stale_survey {
     uint64_t changes; /* state.changes for which `subject` was computed */
@@ -35,8 +31,7 @@ struct stale_survey {
      */
     uint64_t held_begun, held_listed;
     /* The leader. */
-    uint32_t *covered;            /* by slot: the member has listed all partitions below this one */
-    struct surveyed_copy *newest; /* [places] */
+    uint32_t *covered; /* by slot: the member has listed all partitions below this one */
 };
 
 /* ---- stale_report.c: each member ---- */
@@ -55,17 +50,16 @@ bool stale_worker_fact(
 
 /* ---- leader/revive.c ---- */
 
-/* Takes the facts of a REPORT that begins with COPIES_FROM. */
-void revive_note_page(
-    struct membership *m, uint32_t id, const struct wire_fact *fact, size_t facts);
 /* The slot of a member that has yet to report on a chain that waits, or STATE_NO_SLOT. */
 uint16_t revive_awaited(struct membership *m, uint32_t place);
 /* True if this member is one of those. Only for a chain for which there is one. */
 bool revive_awaits(const struct membership *m, uint32_t place, uint16_t slot);
 /* The copy from which a reset would continue the chain, as far as this node knows; or NULL. */
-const struct surveyed_copy *revive_source(struct membership *m, uint32_t place);
+const struct copy_record *revive_source(struct membership *m, uint32_t place);
 /* True if a takeover continues the chain, or may turn out to. */
 bool revive_is_possible(struct membership *m, uint32_t place);
+/* N10: when each of the chain's holders that are down will have been so for data_away. */
+uint64_t revive_grace_ends_ns(const struct membership *m, uint32_t place);
 /* Decides how a chain that nobody serves continues, by all that this leader has heard. */
 struct continuation revive_decide(struct membership *m, uint32_t place);
 

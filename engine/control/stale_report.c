@@ -35,7 +35,6 @@ void stale_survey_begin(struct membership *m)
     survey->epoch = m->state.epoch;
     survey->next_page = 0;
     memset(survey->covered, 0, m->config.members_max * sizeof *survey->covered);
-    memset(survey->newest, 0, m->state.places * sizeof *survey->newest);
 }
 
 bool stale_survey_follow(struct membership *m)
@@ -94,7 +93,7 @@ static bool page_collect(const struct membership *m, struct page *page)
                 return false;
             const uint32_t place =
                 copy.name >= m->stale.next_page ? place_of(m, &copy) : RING_NO_PLACE;
-            if (place != RING_NO_PLACE && state_full_up(&m->state, place) == 0)
+            if (place != RING_NO_PLACE && copy.number != 0 && state_full_up(&m->state, place) == 0)
                 page_insert(page, &copy);
         }
     }

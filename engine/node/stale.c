@@ -21,6 +21,19 @@
 
 /* ---- one copy ---- */
 
+static enum copy_on_disk on_disk_of(const struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || vnode_class(set, vnode)->durability != RING_DURABILITY_DISK)
+        return COPY_PARTIAL;
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    if (on_disk->stamp.is_uncut)
+        return COPY_UNCUT;
+    const bool is_synced = cold->durable && cold->own_durable == set->chains.chain[vnode].log.last;
+    const bool is_partial = on_disk->stamp.is_partial || (on_disk->suspect & JOURNAL_DAMAGED) != 0;
+    return is_synced && !is_partial ? COPY_SYNCED : COPY_PARTIAL;
+}
+
 void worker_share_copy(struct worker *worker, uint32_t vnode)
 {
     const struct vnode_set *set = &worker->vnodes;
@@ -43,7 +56,9 @@ void worker_share_copy(struct worker *worker, uint32_t vnode)
             .is_behind = cold->is_behind,
             .begun = cold->begun,
             .name = (uint32_t)chain->class << 16 | chain->partition,
-            .worker = worker->number};
+            .lineage = vnode_lineage(set, vnode),
+            .on_disk = (uint8_t)on_disk_of(set, vnode),
+            .worker = (uint8_t)worker->number};
     else if (state == WIRE_COPY_ON_DISK)
         copy = before; /* as it was last seen in memory */
     if (state != WIRE_COPY_ON_DISK || copy.number != 0)
@@ -182,7 +197,16 @@ static bool has_ended(const struct vnode_set *set, uint32_t vnode)
     return rank == STALE_SPARE && set->chains.now_ns - set->stale.busy_ns >= QUIET_NS;
 }
 
-static void scan_copy(struct worker *worker, uint32_t vnode)
+/* True if a vnode has agreed with a chain, and so may get entries. */
+static bool takes_entries(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (set->vnode[i].use == VNODE_IN_CHAIN && set->vnode[i].join != VNODE_JOIN_ASK)
+            return true;
+    return false;
+}
+
+static void scan_copy(struct worker *worker, uint32_t vnode, bool is_log_short)
 {
     struct vnode_set *set = &worker->vnodes;
     const uint8_t flags = set->ring->chain_flags[set->vnode[vnode].place];
@@ -192,7 +216,7 @@ static void scan_copy(struct worker *worker, uint32_t vnode)
         erase(worker, vnode);
     else if ((flags & RING_CHAIN_SEEKS) != 0)
         prepare_revival(set, vnode);
-    else if (!needs_log && !log_mostly_free(set->chains.log))
+    else if (!needs_log && is_log_short)
         stale_trim(set, vnode); /* its entries take memory that serving chains need */
     worker_share_copy(worker, vnode);
 }
@@ -209,10 +233,12 @@ void worker_scan_copies(struct worker *worker)
     fit_quotas_of_level2(worker);
     if (vnode_lease_in_force(set))
         relieve_disk(worker);
+    /* N12: just after a power failure, the ring may not show yet which logs will be needed. */
+    const bool is_log_short = !log_mostly_free(set->chains.log) && takes_entries(set);
     bool any = false;
     for (uint32_t i = 0; i < set->chains.vnodes; i++) {
         if (set->vnode[i].use == VNODE_STALE && set->vnode[i].place != RING_NO_PLACE)
-            scan_copy(worker, i);
+            scan_copy(worker, i, is_log_short);
         any |= set->vnode[i].use == VNODE_STALE;
     }
     set->stale.may_exist = any;

@@ -26,6 +26,14 @@ bool stale_is_held(const struct vnode_set *set, uint32_t vnode)
            (set->ring->chain_flags[place] & RING_CHAIN_HOLDER) != 0;
 }
 
+bool stale_may_confirm(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    return state->durable && set->ring != NULL && set->ring->level >= LEVEL_0_6 &&
+           !set->disk->vnode[vnode].stamp.is_partial &&
+           set->ring->chain_length[state->place] < vnode_class(set, vnode)->replicas;
+}
+
 bool stale_may_replace(struct vnode_set *set, uint32_t vnode)
 {
     if (!stale_is_held(set, vnode))
@@ -58,7 +66,7 @@ enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode)
     const bool is_held = stale_is_held(set, vnode);
     if (!is_held && is_only_on_disk(set, vnode))
         return WIRE_COPY_ON_DISK;
-    if (chain->applied == 0 && !is_held)
+    if (chain->applied == 0 && !is_held && !stale_may_confirm(set, vnode))
         return WIRE_COPY_NONE;
     if (!vnode_is_whole(state))
         return vnode_is_installing(set, vnode) ? WIRE_COPY_WHOLE : WIRE_COPY_NONE;
@@ -113,6 +121,7 @@ void stale_trim(struct vnode_set *set, uint32_t vnode)
     TORC_ASSERT(
         (set->ring->chain_flags[state->place] & (RING_CHAIN_HALTED | RING_CHAIN_HOLDER)) == 0);
     if (chain->log.last > chain->applied) {
+        vnode_stamp_partial(set, vnode);
         chain_cut(&set->chains, vnode, chain->applied);
         vnode_disk_cut(set, vnode, chain->applied);
     }

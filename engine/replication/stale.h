@@ -23,6 +23,9 @@ enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode)
 /* N2: true if this node is a holder of the vnode's chain, though no full member. The chain may
  * resume from this copy, so nothing may trim, displace or replace it. */
 bool stale_is_held(const struct vnode_set *set, uint32_t vnode);
+/* N12: true if the vnode's log has all that it had as a holder, and its chain lacks a member. After
+ * a power failure, the chain may then need it as a second log, even if it is empty. */
+bool stale_may_confirm(const struct vnode_set *set, uint32_t vnode);
 /* True if a joiner may give up its copy. Otherwise it asks the leader to strike it off as a holder,
  * which begins a new chain epoch. */
 bool stale_may_replace(struct vnode_set *set, uint32_t vnode);

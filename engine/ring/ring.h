@@ -59,8 +59,8 @@ enum ring_chain_flag {
     RING_CHAIN_SEEKS = 16, /* it has no member, and is about to continue from a stale copy */
     RING_CHAIN_REVIVED = 32,   /* it has continued from one (B6, B7) */
     RING_CHAIN_READ_ONLY = 64, /* it appends and commits nothing (N1) */
-    /* This node has left the chain, but still has every committed write (N2). It is the only thing
-     * in which the chains of two nodes differ. */
+    /* This node has left the chain, which may yet resume from its copy (N2, N10). It is the only
+     * thing in which the chains of two nodes differ. */
     RING_CHAIN_HOLDER = 128,
 };
 
@@ -251,9 +251,10 @@ struct ring {
     uint64_t *chain_epoch;      /* [partitions] epoch at which the chain last changed */
     uint8_t *chain_length;      /* [partitions] full members: 0 (waiting) to replicas + 1 */
     uint8_t *joined;            /* [partitions] 1: a joiner is at position chain_length */
-    uint8_t *lagging;           /* [partitions] enum ring_lag; NONE in a ring read from an image */
-    uint8_t *leaver;            /* [partitions] 1 + position of the leaver; 0: none */
-    uint8_t *chain_flags;       /* [partitions] enum ring_chain_flag */
+    uint64_t *chain_stamp; /* [partitions] epoch of its last resume (N11); 0 if from an image */
+    uint8_t *lagging;      /* [partitions] enum ring_lag; NONE in a ring read from an image */
+    uint8_t *leaver;       /* [partitions] 1 + position of the leaver; 0: none */
+    uint8_t *chain_flags;  /* [partitions] enum ring_chain_flag */
     uint64_t *chain_begun; /* [partitions] epoch at which the chain began empty; older data of a
                               member does not count. 0 in a ring read from an image */
     struct ring_member *member; /* [members] */
@@ -477,7 +478,8 @@ struct ring *ring_build(const struct ring_spec *spec, void *memory, const char *
 
 /* One chain as control has it, for ring_build_chains. */
 struct ring_chain_spec {
-    uint64_t epoch;  /* chain epoch: 1 to the ring's */
+    uint64_t epoch; /* chain epoch: 1 to the ring's */
+    uint64_t stamp;
     uint64_t begun;  /* epoch at which it began empty: 1 to `epoch` */
     uint8_t length;  /* full members: to N + 1 of its class; 0 only if it is waiting */
     uint8_t joined;  /* 1: replica[length] is a joiner */

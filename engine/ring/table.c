@@ -25,6 +25,7 @@ static void shape_cut(const struct ring_shape *shape, struct arena *arena, struc
     ring->chain_epoch = ARENA_ARRAY(arena, uint64_t, partitions);
     ring->chain_length = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->joined = ARENA_ARRAY(arena, uint8_t, partitions);
+    ring->chain_stamp = ARENA_ARRAY(arena, uint64_t, partitions);
     ring->lagging = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->leaver = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->chain_flags = ARENA_ARRAY(arena, uint8_t, partitions);
@@ -227,6 +228,7 @@ void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_s
     ring->chain_begun[place] = chain->begun;
     ring->chain_length[place] = chain->length;
     ring->joined[place] = chain->joined;
+    ring->chain_stamp[place] = chain->stamp;
     ring->lagging[place] = chain->lagging;
     ring->leaver[place] = chain->leaver;
     ring->chain_flags[place] = chain->flags;

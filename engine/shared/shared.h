@@ -14,6 +14,7 @@
 #include "engine/shared/lag.h"
 #include "engine/shared/publish.h"
 #include "engine/shared/samples.h"
+#include "engine/wire/lineage.h"
 #include "engine/wire/wire.h"
 
 #define SHARED_MAILBOX_SLOTS  64u
@@ -106,6 +107,7 @@ struct shared_kept {
     uint64_t last_epoch; /* its chain epoch */
     uint64_t committed;  /* the commit index on disk */
     uint64_t begun;      /* of its chain */
+    struct lineage lineage;
     uint32_t is_present; /* 1: there is something */
     bool is_marked;      /* it has all that the incarnation `stopped` had synced */
     bool is_ahead;   /* written by control before each ring: workers leave it alone (rule 10c) */
@@ -114,15 +116,24 @@ struct shared_kept {
         suspect; /* enum wire_kept_suspect; DAMAGED without `is_present`: a snapshot may be lost */
 };
 
+/* What a restart would restore of a copy. */
+enum copy_on_disk {
+    COPY_SYNCED,
+    COPY_PARTIAL, /* perhaps less than it has now, or had as a holder (N12) */
+    COPY_UNCUT,   /* perhaps entries that it has dropped, or an older stamp */
+};
+
 /* A stale copy, or the state of a joiner: what a lost chain could continue from. */
 struct stale_copy {
     uint64_t epoch, number, time_ms; /* of its last committed entry */
     uint64_t last_epoch, last;       /* of its last entry */
     uint64_t begun;                  /* of its chain */
-    uint32_t name;                   /* class << 16 and partition */
-    uint16_t worker;
-    uint8_t state;  /* enum wire_copy_state */
-    bool is_behind; /* as in struct chain_cold */
+    struct lineage lineage;
+    uint32_t name; /* class << 16 and partition */
+    uint8_t worker;
+    uint8_t on_disk; /* enum copy_on_disk */
+    uint8_t state;   /* enum wire_copy_state */
+    bool is_behind;  /* as in struct chain_cold */
 };
 
 /* One for each slot of a worker, which writes it under a sequence lock. */

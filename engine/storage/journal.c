@@ -23,11 +23,14 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
         [JOURNAL_HEIR] = sizeof(struct journal_heir),
         [JOURNAL_DELTA] = sizeof(struct journal_delta),
         [JOURNAL_CHANGES] = sizeof(struct journal_piece),
-        [JOURNAL_LIST] = sizeof(struct journal_list)};
+        [JOURNAL_LIST] = sizeof(struct journal_list),
+        [JOURNAL_STAMP] = sizeof(struct journal_stamp)};
     const struct journal_piece *piece = body;
-    if (kind < JOURNAL_BEGIN || kind > JOURNAL_LIST || bytes < sizeof(struct journal_head) ||
+    if (kind < JOURNAL_BEGIN || kind > JOURNAL_STAMP || bytes < sizeof(struct journal_head) ||
         bytes < min[kind])
         return false;
+    if (kind == JOURNAL_STAMP)
+        return ((const struct journal_stamp *)body)->flags <= JOURNAL_STAMP_PARTIAL;
     if (kind == JOURNAL_LIST)
         return list_is_known(body, bytes);
     return (kind != JOURNAL_PIECE && kind != JOURNAL_CHANGES) ||

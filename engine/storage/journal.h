@@ -10,6 +10,7 @@
  *   ENTRY     as on the wire and in memory
  *   COMMITTED the commit index
  *   CUT       the log was truncated after this number
+ *   STAMP     the last resume with which the log agrees; it may also be a CUT
  *   DOUBT     the log is suspect: records before here may be missing; 0: no longer
  *   HEIR      the vnode was divided behind its last entry
  *   DELTA     a joiner begins to receive what changed since this number
@@ -49,6 +50,7 @@ enum journal_kind {
     JOURNAL_DELTA = 12,   /* from LEVEL_0_3 on */
     JOURNAL_CHANGES = 13, /* likewise: a struct journal_piece, with the number of the new state */
     JOURNAL_LIST = 14,    /* from LEVEL_0_5 on */
+    JOURNAL_STAMP = 15,   /* from LEVEL_0_6 on */
 };
 
 /* Every record begins with it. */
@@ -186,6 +188,16 @@ struct WIRE_PACKED journal_doubt {
     uint64_t epoch; /* in which the chain of those records existed */
 };
 static_assert(sizeof(struct journal_doubt) == 32, "doubt");
+
+/* Its number is that of a CUT, or UINT64_MAX if the log keeps all entries. A stamp is only true of
+ * the log that remains, so no crash may separate the two. */
+struct WIRE_PACKED journal_stamp {
+    struct journal_head head;
+    uint64_t epoch; /* in which the chain resumed (N11) */
+    uint64_t flags;
+};
+static_assert(sizeof(struct journal_stamp) == 32, "stamp");
+#define JOURNAL_STAMP_PARTIAL 1u /* the log may lack entries that it had as a holder's (N12) */
 
 /* Why a log that was kept may lack what was acknowledged (rule 10). */
 enum journal_suspect {

@@ -156,7 +156,7 @@ enum wire_fact_what {
     WIRE_FACT_PREPARED =
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
     WIRE_FACT_KEPT_EPOCH = 13,  /* behind a KEPT, at level 3: the epoch of its last entry */
-    WIRE_FACT_KEPT_COMMIT = 14, /* the same, of a damaged log: its last readable commit index */
+    WIRE_FACT_KEPT_COMMIT = 14, /* the same: its commit index; below level 6 only if damaged */
     WIRE_FACT_ERA = 20,         /* a vnode of the sender has reached the era `partition` (eras.h) */
     WIRE_FACT_SCANNED = 24,     /* from the tail, at level 3: a frozen scan reads the partition */
     WIRE_FACT_LARGE = 25,       /* from the head, at level 3: the partition is due for a division.
@@ -173,13 +173,16 @@ enum wire_fact_what {
     WIRE_FACT_HELD = 35,        /* the chain epoch; `suspect` and `worker` as in KEPT */
     WIRE_FACT_HELD_LAST = 36,   /* the number of its copy's last entry */
     WIRE_FACT_HELD_EPOCH = 37,  /* the chain epoch of that entry */
-    WIRE_FACT_HELD_COMMIT = 38, /* of a damaged log: its last readable commit index */
+    WIRE_FACT_HELD_COMMIT = 38, /* as KEPT_COMMIT */
     /* Only between nodes that support level 4. `chain_epoch` names the member's attempt. */
     WIRE_FACT_MAY_STOP = 40,    /* the sender stops if that is safe */
     WIRE_FACT_STOP_ANSWER = 41, /* from the leader: `partition` is 0 for yes, or else the reason */
     /* From level 6 on. One REPORT has this fact for each key of the policy, in their order, and
      * once more for the sender's rack. */
     WIRE_FACT_FILE = 44, /* the sender's file has the value `chain_epoch` for the key `partition` */
+    /* From level 6 on, behind the other facts of a KEPT or HELD: the log's struct lineage. */
+    WIRE_FACT_LOG_STAMP = 50,
+    WIRE_FACT_LOG_EARLIER = 51,
 };
 /* What a stale copy is good for: wire_fact.suspect of a COPY. */
 enum wire_copy_state {
@@ -196,6 +199,8 @@ enum wire_kept_suspect {
     /* From level 3 on. */
     WIRE_KEPT_PROVEN = 8, /* a stop mark proves that it lacks nothing (rule 10b) */
     WIRE_KEPT_AHEAD = 16, /* it has committed entries that the chain lacks (rule 10c) */
+    /* From level 6 on, of a dropped member. */
+    WIRE_KEPT_PARTIAL = 32, /* its disk may lack entries that it had as a holder (N12) */
 };
 struct WIRE_PACKED wire_fact {
     uint32_t partition; /* its class << 16, and its number */

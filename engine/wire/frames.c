@@ -188,7 +188,11 @@ static enum wire_drop check_read_down(const struct wire_frame *frame)
 
 static bool fact_sound(const struct wire_fact *fact)
 {
-    if (fact->what == WIRE_FACT_KEPT || fact->what == WIRE_FACT_HELD)
+    if (fact->what == WIRE_FACT_HELD)
+        return fact->suspect < 2 * WIRE_KEPT_PARTIAL && fact->worker < TORC_WORKERS_MAX;
+    if (fact->what == WIRE_FACT_LOG_STAMP || fact->what == WIRE_FACT_LOG_EARLIER)
+        return fact->suspect == 0 && fact->worker == 0;
+    if (fact->what == WIRE_FACT_KEPT)
         return fact->suspect < 2 * WIRE_KEPT_AHEAD && fact->worker < TORC_WORKERS_MAX;
     if (fact->what == WIRE_FACT_COPY)
         return fact->suspect != WIRE_COPY_NONE && fact->suspect <= WIRE_COPY_READY &&

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/cluster/log_choice.h"
 #include "engine/cluster/log_tally.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
@@ -256,6 +257,13 @@ static bool has_enough_logs(const struct directories *all, uint32_t place)
     return log_tally_suffices(&tally, state, place);
 }
 
+static struct holder_report report_of(const struct node_salvaged *log)
+{
+    return (struct holder_report){.committed = log->committed,
+        .log = {.epoch = log->last_epoch, .number = log->last},
+        .lineage = log->lineage};
+}
+
 static bool is_older(const struct directories *all, uint32_t place, const struct stopped_node *one,
     const struct stopped_node *other)
 {
@@ -264,12 +272,12 @@ static bool is_older(const struct directories *all, uint32_t place, const struct
         {(a->suspect & JOURNAL_DIFFERS) == 0, (b->suspect & JOURNAL_DIFFERS) == 0},
         {a->begun, b->begun},
         {is_undamaged_member(all->state, place, one),
-            is_undamaged_member(all->state, place, other)},
-        {a->last_epoch, b->last_epoch}, {a->last, b->last}};
+            is_undamaged_member(all->state, place, other)}};
     for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
         if (ranks[i][0] != ranks[i][1])
             return ranks[i][0] < ranks[i][1];
-    return false;
+    const struct holder_report first = report_of(a), second = report_of(b);
+    return log_choose((const struct holder_report *[]){&first, &second}, 2).log == &second.log;
 }
 
 /* Chooses the source of a partition. Of equal ones it takes the last, which is in memory still. */

@@ -244,7 +244,7 @@ static void a_former_log_is_suspect_without_orphans(void **state)
     for (unsigned i = 0; i < 3; i++)
         durable_put(&hand[1 - second], 1 - second, 1, i);
     world_kill(world, 1);
-    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_LIST; kind++)
+    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_STAMP; kind++)
         (void)scar_records(
             world, 1, TORC_DISK_STREAM_WORKER, kind, journal_is_list(kind) ? 0 : second);
     world_workers(world, 1, 1);

@@ -43,7 +43,7 @@ CONTROL_PARTS = ("peers", "leader", "admin", "report")
 # The calls against that order, by file.
 CONTROL_CALLS = {
     # It hands each frame of a member to the part that the frame is for.
-    "peers/packets.c": {"digests_receive", "leader_heartbeat", "leader_note_fact", "recovered_note_held",
+    "peers/packets.c": {"digests_receive", "leader_heartbeat", "leader_note_fact", "copy_table_note",
                         "recovery_receive"},
     # A PRESENT carries this node's memory and totals, and is sent sooner while a member stops.
     "peers/presence.c": {"capacity_own", "leave_is_under_way",

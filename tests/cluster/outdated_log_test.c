@@ -89,7 +89,7 @@ static struct scene scene_with_damage(void)
 {
     struct scene scene = scene_after_move();
     each_node(&scene, world_stop);
-    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_LIST; kind++)
+    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_STAMP; kind++)
         (void)scar_records(
             scene.world, scene.node, FIRST, kind, journal_is_list(kind) ? 0 : scene.moved);
     return scene;

@@ -36,7 +36,7 @@ static void allocate(void)
     MAKE(m->isolation.life, SLOTS_MAX);
     MAKE(m->leader.leaving, SLOTS_MAX);
     MAKE(m->leader.awaited_ns, PLACES_MAX);
-    MAKE(m->leader.recovered, (size_t)PLACES_MAX * STATE_HOLDERS_MAX);
+    MAKE(m->leader.copies, (size_t)PLACES_MAX * STATE_HOLDERS_MAX);
     MAKE(m->digests.chain, PLACES_MAX);
     case_fence();
     member = state->member;

@@ -2,7 +2,7 @@
 #
 # Single decisions of the engine, in situations that are set by hand (case.h).
 
-decision_groups = ['accusations', 'backlogs', 'commit', 'continuation', 'former_members', 'grants', 'lag_commands',
+decision_groups = ['accusations', 'backlogs', 'commit', 'continuation', 'dropped_members', 'former_members', 'grants', 'lag_commands',
   'lag_election', 'lag_reports', 'lag_table', 'lag_verdicts', 'max_lag', 'reads', 'rejoins']
 decision_groups += ['lag_fence', 'lag_waits']
 decision_sources = files('case.c', 'control.c', 'worker.c')

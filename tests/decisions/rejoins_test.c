@@ -4,18 +4,18 @@
  */
 #include "tests/decisions/control.h"
 
-static struct recovered_chain *report;
+static struct copy_record *report;
 
-static struct recovered_chain sound_copy_of_b(void)
+static struct copy_record sound_copy_of_b(void)
 {
-    return (struct recovered_chain){.incarnation = 1, .held_epoch = EPOCH, .slot = B, .worker = 1};
+    return (struct copy_record){.incarnation = 1, .held_epoch = EPOCH, .slot = B, .worker = 1};
 }
 
 static void begin(void)
 {
     begin_as(A);
     set_chain("A/B");
-    report = m->leader.recovered;
+    report = m->leader.copies;
     *report = sound_copy_of_b();
 }
 
@@ -36,7 +36,7 @@ static void it_joins_before_others_on_the_worker_that_has_its_copy(void **unused
     CASE(proposes(COMMAND_JOIN, B) && holders_go_first(m, 0) && holders_worker(m, 0, B) == 1);
     CASE(set_chain("A+D/B"), proposes(COMMAND_DROP, D));
     CASE(set_chain("A+C/BC"), waits());
-    CASE(report->held_epoch--, waits() && holders_worker(m, 0, B) == RECOVERED_NO_WORKER);
+    CASE(report->held_epoch--, waits() && holders_worker(m, 0, B) == COPY_NO_WORKER);
     CASE(isolate(B), waits() && !holders_go_first(m, 0));
     CASE(mark_down(A), !holders_go_first(m, 0));
     CASE(announce_stop(B), waits());
@@ -48,7 +48,7 @@ static void without_a_sound_copy_it_is_struck_off(void **unused)
 {
     (void)unused;
     CASE(report->suspect = WIRE_KEPT_DAMAGED, proposes(COMMAND_STRIKE, B));
-    THEN(holders_worker(m, 0, B) == RECOVERED_NO_WORKER);
+    THEN(holders_worker(m, 0, B) == COPY_NO_WORKER);
     THEN(report->held_epoch--, waits());
     CASE(member[B].disk = 0, proposes(COMMAND_STRIKE, B));
     CASE(report->ahead_of = chain->resumed.epoch = 2, proposes(COMMAND_AHEAD, B));

@@ -68,18 +68,21 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
 
 /*
  * Some nodes of release 0.5.0 have used up both the spare parts and their backlogs. So later growth
- * comes out of the rest of PROGRAM_BYTES, which it lowers by a few MiB at most. If a structure
- * grows, host_fit_test fails until its bytes are added here.
+ * comes out of the rest of PROGRAM_BYTES, which it lowers by a few MiB, or about 8 with the most
+ * partitions. If a structure grows, host_fit_test fails until its bytes are added here.
  */
 static uint64_t growth_since_0_5(const struct node_config *engine, const struct host_shape *shape)
 {
     const uint64_t doubts = (17u << 10) + UINT64_C(24) * engine->vnodes_max;
+    const uint64_t stamps = UINT64_C(40) * engine->vnodes_max;
     const uint64_t worker =
-        192 + 40 * links_of_worker(engine) + UINT64_C(4) * engine->members_max + doubts;
+        192 + 40 * links_of_worker(engine) + UINT64_C(4) * engine->members_max + doubts + stamps;
     /* With more partitions than these, the plan's scratch memory has shrunk by as much. */
     const uint64_t places = node_places(engine), few = UINT64_C(16) * engine->members_max;
     const uint64_t reports = (2u << 10) + 18 * (places < few ? places : few);
-    return (28u << 10) + reports + UINT64_C(1520) * engine->members_max + shape->workers * worker;
+    const uint64_t copies = 228 * places;
+    return (28u << 10) + reports + copies + UINT64_C(1520) * engine->members_max +
+           shape->workers * worker;
 }
 
 static uint64_t growth_in_allowances(const struct host_config *config,

@@ -91,11 +91,8 @@ static void note_chain(struct membership *m, uint16_t slot, const struct wire_fa
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
 {
-    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH ||
-        given->what == WIRE_FACT_KEPT_COMMIT) {
-        recovered_note(m, id, given);
+    if (copy_table_note(m, id, given, 1) != 0)
         return;
-    }
     if (given->what == WIRE_FACT_PREPARED) {
         settings_note_prepared(m, id, given->chain_epoch);
         return;

@@ -79,7 +79,8 @@ void divide_begin(struct membership *m)
         return;
     m->leader.division.placed_epoch = m->state.epoch;
     for (uint32_t p = 0; p < m->state.places; p++)
-        recovered_forget(m, p); /* members repeat it */
+        copy_table_forget(m, p); /* members repeat it */
+    stale_survey_begin(m);
 }
 
 static void insert_row(void *table, size_t row_bytes, uint32_t place, uint32_t places)
@@ -99,7 +100,7 @@ void divide_applied(struct membership *m)
     insert_row(leader->order.held_ns, sizeof *leader->order.held_ns, place, state->places);
     insert_row(leader->report, sizeof *leader->report, place, state->places);
     insert_row(leader->awaited_ns, sizeof *leader->awaited_ns, place, state->places);
-    insert_row(leader->recovered, state->stride * sizeof *leader->recovered, place, state->places);
+    insert_row(leader->copies, state->stride * sizeof *leader->copies, place, state->places);
     digests_insert_place(m, place);
     if (class->number == 0)
         quotas_note_child(m, place);

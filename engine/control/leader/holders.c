@@ -41,9 +41,9 @@ bool holders_go_first(const struct membership *m, uint32_t place)
  * which after a crash would pass for that of a holder. */
 uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot)
 {
-    const struct holder_report report = recovered_report(m, place, slot);
+    const struct holder_report report = copy_table_report(m, place, slot);
     return report.is_known && (report.suspect & unfit_to_join) == 0 ? report.log.worker
-                                                                    : RECOVERED_NO_WORKER;
+                                                                    : COPY_NO_WORKER;
 }
 
 static void update_wait(struct membership *m, uint32_t place)
@@ -70,7 +70,7 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
     const bool is_overdue = m->leader.awaited_ns[place] == OVERDUE;
     for (unsigned i = 0; i < former->count; i++) {
         const uint16_t slot = former->slot[i];
-        const struct holder_report report = recovered_report(m, place, slot);
+        const struct holder_report report = copy_table_report(m, place, slot);
         const struct state_member *member = &state->member[slot];
         const bool is_awaited = state_awaits_former(state, slot);
         if ((report.is_known && (report.suspect & unfit_to_join) != 0) || state_was_lost(member) ||
@@ -91,7 +91,7 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
 
 static struct continuation next_step(struct membership *m, uint32_t place)
 {
-    const uint16_t ahead = recovered_newly_ahead(m, place);
+    const uint16_t ahead = copy_table_newly_ahead(m, place);
     if (ahead != STATE_NO_SLOT)
         return step_for(COMMAND_AHEAD, ahead, 0);
     return state_full_up(&m->state, place) > 0 ? rejoin(m, place) : revive_decide(m, place);
@@ -111,6 +111,7 @@ bool holders_propose(struct membership *m)
         return false;
     struct steps steps = {.m = m, .of = m->state.level >= LEVEL_0_3 ? COMMAND_LOGS : COMMAND_STEPS};
     bool is_any_awaited = false;
+    uint64_t grace_ends_ns = UINT64_MAX;
     for (uint32_t p = 0; p < m->state.places && !steps.is_full; p++) {
         if (is_in_order(&m->state, p))
             continue;
@@ -118,6 +119,8 @@ bool holders_propose(struct membership *m)
         is_any_awaited |= holders_go_first(m, p) ||
                           (m->state.chain[p].former.count > 0 && state_is_halving(&m->state, p));
         const struct continuation next = next_step(m, p);
+        if (next.obstacle == OBSTACLE_GRACE)
+            grace_ends_ns = earlier(grace_ends_ns, revive_grace_ends_ns(m, p));
         if (next.step == CONTINUATION_WAITS)
             continue;
         (void)steps_append(&steps, (struct batch_step){.place = (uint16_t)p,
@@ -126,8 +129,9 @@ bool holders_propose(struct membership *m)
                                        .worker = next.with.worker,
                                        .value = next.with.number});
     }
-    /* The wait for a former member also ends with time. */
+    /* The waits for a former member and for an absent holder also end with time. */
     m->leader.holders_ns = is_any_awaited ? membership_now(m) + ring_cost_ns(m) : UINT64_MAX;
+    m->leader.holders_ns = earlier(m->leader.holders_ns, grace_ends_ns);
     if (steps.count == 0)
         m->leader.decided.holders = leader_inputs(m);
     return steps_propose(&steps);

@@ -43,7 +43,7 @@ void joiners_count_all(struct membership *m)
             /* The state does not know on which worker a member that restarted has its data. */
             const bool waits = state_restarted(state, p, i);
             joiners_count_vnode(m, p, replica[i].member,
-                waits ? recovered_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
+                waits ? copy_table_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
         }
     }
 }
@@ -83,10 +83,10 @@ uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot)
  * for one vnode more. */
 static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot)
 {
-    const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
+    const uint8_t kept = copy_table_worker(m, place, slot, COPY_NO_WORKER);
     const bool changes_worker = m->leader.division.moved_place == place &&
                                 m->leader.division.moved_id == m->state.member[slot].id;
-    if (kept == RECOVERED_NO_WORKER || changes_worker ||
+    if (kept == COPY_NO_WORKER || changes_worker ||
         (!lending_counts_use(&m->quotas.lending) &&
             capacity_left_of_worker(m, slot, kept) < joiners_blocks_at(m, place)))
         return joiners_pick_worker(m, place, slot);
@@ -110,7 +110,7 @@ uint32_t joiners_returns_max(const struct membership *m)
 
 bool joiners_has_copy(const struct membership *m, uint32_t place, uint16_t slot)
 {
-    return recovered_worker(m, place, slot, RECOVERED_NO_WORKER) != RECOVERED_NO_WORKER;
+    return copy_table_worker(m, place, slot, COPY_NO_WORKER) != COPY_NO_WORKER;
 }
 
 /*
@@ -124,8 +124,7 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     struct transfer_counts *counts = steps->counts;
     const uint16_t source = transfers_source(&m->state, place, slot);
     const bool is_former = state_is_former(&m->state, place, slot);
-    if (source == STATE_NO_SLOT ||
-        (is_former && holders_worker(m, place, slot) == RECOVERED_NO_WORKER))
+    if (source == STATE_NO_SLOT || (is_former && holders_worker(m, place, slot) == COPY_NO_WORKER))
         return;
     const bool returns =
         transfers_active(counts) < joiners_returns_max(m) && joiners_has_copy(m, place, slot);

@@ -59,7 +59,7 @@ void leader_heartbeat(
         return;
     if (peer != NULL) {
         peer->epoch = heartbeat->adopted;
-        recovered_heard(m, slot, peer, incarnation);
+        copy_table_heard(m, slot, peer, incarnation);
     }
     lag_note_heartbeat(m, slot, incarnation, heartbeat);
     clock_vote_note(m, slot, incarnation, heartbeat);
@@ -199,7 +199,7 @@ static bool propose_up(struct membership *m, uint16_t slot, const struct peer *p
     TORC_ASSERT(up.incarnation != 0 && !state_is_past(&m->state.member[slot], up.incarnation));
     TORC_ASSERT(!history_is_foreign(m, peer));
     lease_book_block(&m->leader.leases, slot);
-    recovered_expect(m, slot);
+    copy_table_expect(m, slot);
     return consensus_propose(m, &up);
 }
 

@@ -205,33 +205,34 @@ static inline bool spread_is_possible(const struct ring_class *class)
     return class->replicas > 2 && class->replicas > class->min_members;
 }
 
-/* ---- resume_chains.c ---- */
+/* ---- copy_table.c ---- */
 
-/* Notes what a member recovered of a chain from its disk. */
-void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact);
+/* Takes the first of these facts of a member, with those that belong to it, and returns how many
+ * that were. 0: it is not about a copy. */
+size_t copy_table_note(
+    struct membership *m, uint32_t id, const struct wire_fact *fact, size_t count);
 /* Notes that a heartbeat came from that peer. */
-void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uint64_t incarnation);
+void copy_table_heard(struct membership *m, uint16_t slot, struct peer *peer, uint64_t incarnation);
 /* True if the member had time to report what its disk kept of a chain, which tells on which worker
  * it should join. */
-bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t slot);
-#define RECOVERED_NO_WORKER 0xffu
+bool copy_table_is_reported(struct membership *m, uint32_t partition, uint16_t slot);
+#define COPY_NO_WORKER 0xffu
 /* The worker of a member that recovered the vnode; `otherwise` if none is known. */
-uint8_t recovered_worker(
+uint8_t copy_table_worker(
     const struct membership *m, uint32_t partition, uint16_t slot, uint8_t otherwise);
 /* Forgets what members have reported of a chain. */
-void recovered_forget(struct membership *m, uint32_t partition);
+void copy_table_forget(struct membership *m, uint32_t partition);
 /* True if the member must not join the chain, since its log is ahead (rule 10c). */
-bool recovered_is_ahead(const struct membership *m, uint32_t partition, uint16_t slot);
+bool copy_table_is_ahead(const struct membership *m, uint32_t partition, uint16_t slot);
 /* Call when a member comes up. Its joins wait until it has had time to report its copies. */
-void recovered_expect(struct membership *m, uint16_t slot);
-/* Notes the report of a former member. */
-void recovered_note_held(
-    struct membership *m, uint32_t id, const struct wire_fact fact[HELD_FACTS]);
-/* What a holder that does not serve the chain has reported of its copy. */
-struct holder_report recovered_report(
+void copy_table_expect(struct membership *m, uint16_t slot);
+/* The newest stale copy that the present survey has found of a chain that waits, or NULL. */
+const struct copy_record *copy_table_newest_stale(const struct membership *m, uint32_t place);
+/* What a holder that does not serve the chain, or a dropped member, has reported of its log. */
+struct holder_report copy_table_report(
     const struct membership *m, uint32_t partition, uint16_t slot);
 /* The slot of a member whose log needs the step AHEAD, or STATE_NO_SLOT. */
-uint16_t recovered_newly_ahead(const struct membership *m, uint32_t partition);
+uint16_t copy_table_newly_ahead(const struct membership *m, uint32_t partition);
 
 /* ---- holders.c ---- */
 
@@ -241,7 +242,7 @@ void holders_follow_state(struct membership *m);
 bool holders_propose(struct membership *m);
 /* True while the plan must leave the chain alone, since a former member is to join it first. */
 bool holders_go_first(const struct membership *m, uint32_t place);
-/* The worker on which a former member can join now, or RECOVERED_NO_WORKER. */
+/* The worker on which a former member can join now, or COPY_NO_WORKER. */
 uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot);
 
 /* ---- copies.c ---- */

@@ -55,7 +55,7 @@ static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
     if (m->state.chain[place].length < m->plan.round.class->replicas &&
         state_lag_bars_join(&m->state, place, slot))
         return true;
-    return recovered_is_ahead(m, place, slot) || isolated_bars_join(m, place, slot);
+    return copy_table_is_ahead(m, place, slot) || isolated_bars_join(m, place, slot);
 }
 
 static uint32_t joins_of_member(void *context, uint16_t slot)
@@ -87,7 +87,7 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         return;
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
-    if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
+    if (step->action == PLAN_JOIN && !copy_table_is_reported(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN && state_lag_bars_join(&m->state, place, step->member))
         return;

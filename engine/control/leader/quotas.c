@@ -266,7 +266,7 @@ uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, u
     struct ring_replica best = {slot, preferred};
     if (!lending_counts_use(lending))
         return preferred;
-    const bool has_data = recovered_worker(m, place, slot, RECOVERED_NO_WORKER) == preferred;
+    const bool has_data = copy_table_worker(m, place, slot, COPY_NO_WORKER) == preferred;
     const bool moves =
         is_overfull(lending, best, (has_data ? 1 : 2) * (uint64_t)quotas_blocks_of(m, place));
     for (uint16_t i = 0; i < m->state.member[slot].workers && moves; i++) {

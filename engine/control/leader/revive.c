@@ -1,73 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the leader knows of the chains that nobody serves. It keeps the newest stale copy of each
- * (B4), as control/stale.h describes, and puts that together with the reports of the holders.
+ * What the leader knows of the chains that nobody serves. It gathers the evidence from the table of
+ * copies, and cluster/continuation.c decides.
  */
 #include "engine/control/leader/leader.h"
-#include "engine/control/peers/peers.h"
-
-/* ---- pages ---- */
-
-static bool is_better(const struct stale_copy *one, const struct stale_copy *other)
-{
-    if (one->epoch != other->epoch)
-        return one->epoch > other->epoch;
-    if (one->number != other->number)
-        return one->number > other->number;
-    return one->state > other->state;
-}
-
-static bool page_is_sound(const struct wire_fact *fact, size_t facts)
-{
-    if (facts % 3 != 2 || fact[facts - 1].what != WIRE_FACT_COPIES_UNTIL)
-        return false;
-    for (size_t i = 1; i + 1 < facts; i++)
-        if (fact[i].what != WIRE_FACT_COPY + (i - 1) % 3)
-            return false;
-    return true;
-}
-
-void revive_note_page(struct membership *m, uint32_t id, const struct wire_fact *fact, size_t facts)
-{
-    const struct state *state = &m->state;
-    struct stale_survey *survey = &m->stale;
-    const uint16_t slot = state_slot(state, id);
-    if (!m->leader.leading || slot == STATE_NO_SLOT || state->member[slot].state != STATE_UP ||
-        state->member[slot].incarnation != peer_incarnation(m, id) || !page_is_sound(fact, facts) ||
-        !stale_survey_follow(m) || fact->chain_epoch < survey->epoch)
-        return;
-    const uint32_t from = fact->partition, until = fact[facts - 1].partition;
-    const struct wire_fact *next = fact + 1;
-    for (uint32_t p = state_place_of(state, from);
-         p < state->places && state_name_of(state, p) < until; p++) {
-        struct stale_copy copy = {.name = state_name_of(state, p)};
-        for (; next->what == WIRE_FACT_COPY && next->partition == copy.name; next += 3)
-            copy = (struct stale_copy){.name = copy.name,
-                .state = next->suspect,
-                .worker = next->worker,
-                .number = next[0].chain_epoch,
-                .epoch = next[1].chain_epoch,
-                .time_ms = next[2].chain_epoch};
-        if (state_full_up(state, p) > 0)
-            continue;
-        struct surveyed_copy *newest = &survey->newest[p];
-        if (newest->slot == slot && is_better(&newest->copy, &copy)) {
-            stale_survey_begin(m); /* the second best copy was not kept */
-            return;
-        }
-        if (is_better(&copy, &newest->copy)) {
-            *newest = (struct surveyed_copy){copy, slot};
-            leader_note_input(m);
-        }
-    }
-    if (from <= survey->covered[slot] && until > survey->covered[slot] &&
-        next->what != WIRE_FACT_COPY) {
-        survey->covered[slot] = until;
-        leader_note_input(m);
-    }
-}
-
-/* ---- what is known of a chain ---- */
 
 static bool is_surveyed(struct membership *m, uint32_t place)
 {
@@ -90,18 +26,40 @@ static uint16_t first_unsurveyed(const struct membership *m, uint32_t place)
     return STATE_NO_SLOT;
 }
 
+uint64_t revive_grace_ends_ns(const struct membership *m, uint32_t place)
+{
+    uint64_t ends_ns = 0;
+    for (unsigned i = 0; i < state_holders_of(&m->state, place); i++) {
+        const uint16_t slot = state_holder(&m->state, place, i).slot;
+        const uint64_t down_ns = m->leader.down_since_ns[slot];
+        const uint64_t own_ns =
+            (down_ns != 0 ? down_ns : membership_now(m)) + m->config.data_away_ns;
+        if (m->state.member[slot].state != STATE_UP && own_ns > ends_ns)
+            ends_ns = own_ns;
+    }
+    return ends_ns;
+}
+
 struct continuation revive_decide(struct membership *m, uint32_t place)
 {
     const struct state *state = &m->state;
     struct chain_evidence evidence = {.trusts_sync = files_trust_sync(m)};
     for (unsigned i = 0; i < state_holders_of(state, place); i++)
-        evidence.holder[i] = recovered_report(m, place, state_holder(state, place, i).slot);
+        evidence.holder[i] = copy_table_report(m, place, state_holder(state, place, i).slot);
+    const struct state_dropped *dropped = &state->chain[place].dropped;
+    if (dropped->are_consulted != 0) {
+        for (unsigned i = 0; i < dropped->count; i++)
+            evidence.dropped[i] = copy_table_report(m, place, dropped->slot[i]);
+        evidence.has_waited = membership_now(m) >= revive_grace_ends_ns(m, place);
+    }
     if (is_surveyed(m, place)) {
-        const struct surveyed_copy *newest = &m->stale.newest[place];
+        const struct copy_record *newest = copy_table_newest_stale(m, place);
         evidence.is_surveyed = first_unsurveyed(m, place) == STATE_NO_SLOT;
-        evidence.stale_state = newest->copy.state;
-        evidence.stale = (struct copy_end){
-            newest->copy.epoch, newest->copy.number, newest->slot, (uint8_t)newest->copy.worker};
+        if (newest != NULL) {
+            evidence.stale_state = newest->stale_state;
+            evidence.stale = (struct copy_end){
+                newest->stale.epoch, newest->stale.number, newest->slot, (uint8_t)newest->worker};
+        }
     }
     return continuation_decide(state, place, &evidence);
 }
@@ -114,16 +72,16 @@ uint16_t revive_awaited(struct membership *m, uint32_t place)
     return slot != STATE_NO_SLOT ? slot : revive_decide(m, place).silent;
 }
 
-const struct surveyed_copy *revive_source(struct membership *m, uint32_t place)
+const struct copy_record *revive_source(struct membership *m, uint32_t place)
 {
     const bool counts = is_surveyed(m, place) && revive_decide(m, place).prefers_stale;
-    return counts ? &m->stale.newest[place] : NULL;
+    return counts ? copy_table_newest_stale(m, place) : NULL;
 }
 
 bool revive_is_possible(struct membership *m, uint32_t place)
 {
-    const struct surveyed_copy *source = revive_source(m, place);
+    const struct copy_record *source = revive_source(m, place);
     return state_is_resumable(&m->state, place) || state_seeks_copy(&m->state, place) ||
            revive_awaited(m, place) != STATE_NO_SLOT ||
-           (source != NULL && source->copy.state >= WIRE_COPY_WHOLE);
+           (source != NULL && source->stale_state >= WIRE_COPY_WHOLE);
 }

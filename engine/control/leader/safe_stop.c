@@ -76,7 +76,7 @@ static void judge_stale_copies(struct membership *m, uint32_t place, struct stop
     if (state_class_of(&m->state, place)->durability == RING_DURABILITY_DISK ||
         state_full_up(&m->state, place) > 0)
         return;
-    const struct surveyed_copy *source = revive_source(m, place);
+    const struct copy_record *source = revive_source(m, place);
     if (source != NULL)
         verdict[source->slot].answer = STOP_LAST_COPY;
     for (uint16_t slot = revive_awaited(m, place); slot < m->state.slots; slot++)

@@ -183,7 +183,7 @@ struct queue {
 static bool is_any_unreported(struct membership *m, uint32_t place)
 {
     for (uint16_t i = 0; i < m->state.slots; i++)
-        if (m->state.member[i].state == STATE_UP && !recovered_is_reported(m, place, i))
+        if (m->state.member[i].state == STATE_UP && !copy_table_is_reported(m, place, i))
             return true;
     return false;
 }
@@ -197,7 +197,7 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_PAUSED;
     if (transfer->source == STATE_NO_SLOT || state_halted(&m->state, transfer->place))
         return TRANSFER_NO_SOURCE;
-    if (recovered_is_ahead(m, transfer->place, to))
+    if (copy_table_is_ahead(m, transfer->place, to))
         return TRANSFER_AHEAD;
     if (isolated_bars_join(m, transfer->place, to))
         return TRANSFER_NO_ANSWER;
@@ -217,7 +217,7 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
     if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS) ||
         quotas_lack_memory(m, transfer->place, to))
         return TRANSFER_NO_MEMORY;
-    if (!recovered_is_reported(m, transfer->place, to))
+    if (!copy_table_is_reported(m, transfer->place, to))
         return TRANSFER_NO_REPORT;
     const bool replans = m->quotas.joins_wait && m->quotas.has_shrunk;
     if (!leader_plan_is_done(m) || replans)

@@ -13,6 +13,7 @@
 #include "engine/placement/plan.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/wire/control.h"
+#include "engine/wire/lineage.h"
 
 /* ---- members and chains ---- */
 
@@ -35,18 +36,25 @@ struct gathering {
     uint64_t since_ns; /* since when some are ready; 0: none is */
 };
 
-/* What a member has reported of its recovered log or stale copy of a chain. */
-struct recovered_chain {
-    uint64_t incarnation; /* of that member; 0: the entry is free */
-    uint64_t last;        /* number of its last entry */
-    uint64_t last_epoch;  /* of that entry, if `has_epoch` */
-    uint64_t committed;   /* of a damaged log, if `has_commit` (rule 10d) */
+/* What a member has reported of its copy of a chain that it does not serve (copy_table.c). */
+struct copy_record {
+    uint64_t incarnation; /* of that member; 0: the record is free */
+    uint64_t held_epoch;  /* the chain epoch of its last HELD; 0: it has sent none */
     uint64_t ahead_of;    /* the chain's resumed.epoch, if the log was ahead then; else 0 */
-    uint64_t held_epoch;  /* the chain epoch in which it reported as a former member; else 0 */
-    uint16_t slot;
-    uint16_t worker;
-    uint8_t suspect; /* enum wire_kept_suspect */
-    bool has_epoch, has_commit;
+    union {
+        struct {                       /* of a log that the chain waits for */
+            uint64_t last, last_epoch; /* its last entry */
+            uint64_t committed;        /* as in struct holder_report */
+            struct lineage lineage;
+        };
+        struct {
+            uint64_t epoch, number, time_ms;
+        } stale; /* of any other, if it has a `stale_state`: its last committed entry */
+    };
+    uint16_t slot, worker;
+    uint16_t facts;      /* a bit for each fact about its log that has come */
+    uint8_t suspect;     /* enum wire_kept_suspect */
+    uint8_t stale_state; /* enum wire_copy_state */
 };
 
 /* Why a member is to leave chains. */
@@ -135,7 +143,7 @@ struct leader {
     uint64_t wake_ns;            /* when the next step is due */
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
     uint64_t class_used_ns[RING_CLASSES_MAX]; /* when a request last concerned it (retire.c) */
-    struct recovered_chain *recovered;        /* [places * state.stride] */
+    struct copy_record *copies;               /* [places * state.stride] */
     uint64_t *awaited_ns; /* [places] since when a former member is to join (holders.c); or 0 */
     uint64_t holders_ns;  /* when to look at those members again; UINT64_MAX: none is awaited */
     bool has_logs;        /* this node keeps logs of partitions on its disk */

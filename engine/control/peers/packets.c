@@ -54,18 +54,12 @@ static void receive_report(struct membership *m, uint32_t id, const struct wire_
 {
     const struct wire_fact *fact = (const struct wire_fact *)(frame + 1);
     size_t facts = (frame->length - sizeof *frame) / sizeof *fact;
-    if (facts != 0 && fact->what == WIRE_FACT_COPIES_FROM) {
-        revive_note_page(m, id, fact, facts);
-        return;
-    }
     if (facts != 0 && fact->what == WIRE_FACT_FILE) {
         files_note(m, id, fact, facts);
         return;
     }
-    for (; facts >= HELD_FACTS && fact->what == WIRE_FACT_HELD; facts -= HELD_FACTS) {
-        recovered_note_held(m, id, fact);
-        fact += HELD_FACTS;
-    }
+    for (size_t taken; (taken = copy_table_note(m, id, fact, facts)) != 0; facts -= taken)
+        fact += taken;
     for (size_t i = 0; i < facts; i++)
         leader_note_fact(m, id, &fact[i]);
 }

@@ -63,7 +63,7 @@ struct member_memory {
 };
 
 /* Tells whether a member that restarted has had time to report what its disk kept
- * (resume_chains.c). */
+ * (copy_table.c). */
 struct peer_kept {
     uint64_t incarnation; /* that the other fields are about */
     uint64_t epoch;       /* when the first heartbeat of that incarnation came */

@@ -206,7 +206,8 @@ static const char *chain_why(const struct state *state, uint32_t partition,
 
 /* Neighbouring chains that lack the same for the same reason. */
 struct lacking {
-    const char *why; /* NULL: none */
+    const char *why;   /* NULL: none */
+    const char *cause; /* of waits_for_log; NULL: not known */
     uint32_t first, last;
     uint16_t member;
     uint8_t length;
@@ -215,18 +216,37 @@ struct lacking {
     uint64_t copy_age_s; /* of the copy's last entry; the highest among these chains */
 };
 
+/* Says what keeps a chain from resuming although a holder is up. Only the leader knows that. */
+static void lacking_find_cause(struct membership *m, struct lacking *chain)
+{
+    static const char *const causes[] = {[OBSTACLE_UNREPORTED] = "unreported",
+        [OBSTACLE_SHORT_LOG] = "short_log",
+        [OBSTACLE_ABSENT] = "absent",
+        [OBSTACLE_GRACE] = "grace",
+        [OBSTACLE_DAMAGE] = "damage"};
+    const struct state *state = &m->state;
+    if (!m->leader.leading || state_full_up(state, chain->first) > 0 ||
+        state_seeks_copy(state, chain->first))
+        return;
+    if (!state_halted(state, chain->first) && !state_is_resumable(state, chain->first))
+        return;
+    const struct continuation next = revive_decide(m, chain->first);
+    chain->cause = causes[next.obstacle];
+    chain->member = next.obstacle == OBSTACLE_UNREPORTED ? next.silent : next.absent;
+}
+
 static void lacking_find_copy(struct membership *m, struct lacking *chain)
 {
-    const struct surveyed_copy *source = revive_source(m, chain->first);
+    const struct copy_record *source = revive_source(m, chain->first);
     const uint64_t now_ms = m->clocks.own.likely_ns / 1000000;
     if (state_seeks_copy(&m->state, chain->first))
         chain->member = revive_awaited(m, chain->first);
     if (source == NULL)
         return;
     chain->copy = m->state.member[source->slot].id;
-    chain->copy_on_disk = source->copy.state == WIRE_COPY_ON_DISK;
-    if (source->copy.time_ms != 0 && source->copy.time_ms < now_ms)
-        chain->copy_age_s = (now_ms - source->copy.time_ms) / 1000;
+    chain->copy_on_disk = source->stale_state == WIRE_COPY_ON_DISK;
+    if (source->stale.time_ms != 0 && source->stale.time_ms < now_ms)
+        chain->copy_age_s = (now_ms - source->stale.time_ms) / 1000;
 }
 
 static void status_lacking(
@@ -249,6 +269,8 @@ static void status_lacking(
     }
     if (lacking->copy_on_disk)
         text_add(text, " copy_needs=restart");
+    if (lacking->cause != NULL)
+        text_format(text, " cause=%s", lacking->cause);
     text_add(text, "\n");
 }
 
@@ -264,11 +286,13 @@ static void status_lackings(
         if (p < state->places && !state_is_retired(state, p)) {
             next.why = chain_why(state, p, now, &next.member);
             next.length = state->chain[p].length;
-            if (next.why != NULL)
+            if (next.why != NULL) {
+                lacking_find_cause(m, &next);
                 lacking_find_copy(m, &next);
+            }
         }
-        if (next.why != NULL && next.why == run.why && next.member == run.member &&
-            next.length == run.length && next.copy == run.copy &&
+        if (next.why != NULL && next.why == run.why && next.cause == run.cause &&
+            next.member == run.member && next.length == run.length && next.copy == run.copy &&
             next.copy_on_disk == run.copy_on_disk &&
             state_class_of(state, p) == state_class_of(state, run.first)) {
             run.last = p;

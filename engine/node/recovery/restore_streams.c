@@ -577,6 +577,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
         .committed = chain->committed,
         .last_commit = vnode->last_commit,
         .begun = set->chains.cold[vnode->slot].begun,
+        .lineage = vnode_lineage(set, vnode->slot),
         .is_present = !is_unborn,
         .is_marked = verdict == VERDICT_MARKED,
         .worker = vnode->worker,

@@ -41,13 +41,14 @@ int node_salvage_find(
     TORC_ASSERT(set->ring == NULL); /* the node has made no step */
     if (!apply_rest(set, found->slot))
         return -TORC_ENOMEM;
-    const bool is_marked = node->shared.kept[set->disk->vnode[found->slot].kept].is_marked;
+    const struct shared_kept *kept = &node->shared.kept[set->disk->vnode[found->slot].kept];
     *replica = (struct node_salvaged){.begun = set->chains.cold[found->slot].begun,
         .last_epoch = chain->last_epoch,
         .last = chain->applied,
         .time_ms = chain->time_ms,
         .committed = found->last_commit.index,
-        .stopped = is_marked ? node->shared.stopped : 0,
+        .lineage = kept->lineage,
+        .stopped = kept->is_marked ? node->shared.stopped : 0,
         .suspect = set->disk->vnode[found->slot].suspect,
         .worker = found->worker,
         .vnode = found->slot};

@@ -13,6 +13,7 @@
 #define NODE_RECOVERY_SALVAGE_H
 
 #include "engine/node/node.h"
+#include "engine/wire/lineage.h"
 #include "engine/wire/replica_scan.h"
 #include "engine/wire/tx.h"
 
@@ -24,7 +25,8 @@ struct node_salvaged {
     uint64_t ends;             /* that node_salvage_end has applied after it */
     uint64_t committed;        /* its last readable commit index, also behind damage */
     uint64_t stopped;          /* the incarnation whose stop mark it reaches; 0: none */
-    uint8_t suspect;           /* enum journal_suspect */
+    struct lineage lineage;
+    uint8_t suspect; /* enum journal_suspect */
     uint16_t worker;
     uint32_t vnode;
 };

@@ -41,6 +41,8 @@ static void inherit_records(struct vnode_set *set, uint32_t parent, uint32_t chi
     on_disk->suspect = disk->vnode[parent].suspect;
     on_disk->suspect_written = disk->vnode[parent].suspect_written;
     on_disk->suspect_batch = from->batch;
+    on_disk->stamp = disk->vnode[parent].stamp;
+    on_disk->stamp.is_uncut = false; /* the child does not count before HEIR is synced */
     on_disk->inherits = true;
 }
 

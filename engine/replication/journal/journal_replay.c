@@ -130,6 +130,21 @@ static int restore_entry(
     return chain_restore_entry(&set->chains, vnode, entry);
 }
 
+static void restore_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
+{
+    if (number < set->chains.chain[vnode].committed)
+        restore_damaged(set, vnode); /* committed entries are never cut */
+    else if (number < log_last(set->chains.log, vnode))
+        chain_cut(&set->chains, vnode, number);
+}
+
+static void restore_stamp(struct vnode_set *set, uint32_t vnode, const struct journal_stamp *record)
+{
+    restore_cut(set, vnode, record->head.number);
+    set->disk->vnode[vnode].stamp = (struct vnode_stamp){
+        .epoch = record->epoch, .is_partial = (record->flags & JOURNAL_STAMP_PARTIAL) != 0};
+}
+
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes)
 {
@@ -149,10 +164,10 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     case JOURNAL_COMMITTED:
         return vnode_restore_commit(set, vnode, head->number);
     case JOURNAL_CUT:
-        if (head->number < set->chains.chain[vnode].committed)
-            restore_damaged(set, vnode); /* committed entries are never cut */
-        else if (head->number < log_last(set->chains.log, vnode))
-            chain_cut(&set->chains, vnode, head->number);
+        restore_cut(set, vnode, head->number);
+        return 0;
+    case JOURNAL_STAMP:
+        restore_stamp(set, vnode, (const struct journal_stamp *)head);
         return 0;
     case JOURNAL_DOUBT:
         on_disk->suspect = on_disk->suspect_written =

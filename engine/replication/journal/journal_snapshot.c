@@ -79,6 +79,11 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable)
         return;
+    const struct vnode *state = &set->vnode[vnode];
+    if ((set->disk->vnode[vnode].suspect & JOURNAL_DAMAGED) != 0)
+        vnode_stamp_partial(set, vnode);
+    if (state->use == VNODE_IN_CHAIN && state->join == VNODE_JOIN_NONE)
+        vnode_stamp_agree(set, vnode);
     if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs) {
         set->disk->vnode[vnode].suspect = 0; /* its chain has replaced what it may have lacked */
         set->disk->vnode[vnode].lost_commit.index = 0;
@@ -143,6 +148,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     cold->written = frozen->number;
     on_disk->committed = frozen->number;
     on_disk->based = true;
+    vnode_stamp_repeat(set, vnode);
     on_disk->suspect_written = 0;
     (void)vnode_disk_suspect(set, vnode); /* it fits into the batch of the BEGIN */
     chain_unwritten(&set->chains, vnode);

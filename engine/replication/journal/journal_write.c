@@ -73,6 +73,7 @@ void vnode_disk_synced(struct vnode_set *set)
                 (void)vnode_disk_note(set, vnode, JOURNAL_COMMITTED, on_disk->committed);
             journal_snapshot_whole(disk->journal, vnode);
         }
+        on_disk->stamp.is_uncut = false;
         chain_mark_durable(&set->chains, vnode, number);
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_advance(set, vnode);
@@ -102,15 +103,8 @@ static uint64_t commit_to_write(const struct vnode_set *set, uint32_t vnode)
 
 static bool written_cut(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
-    if (on_disk->cut == VNODE_NO_CUT)
-        return true;
-    if (!vnode_disk_note(set, vnode, JOURNAL_CUT, on_disk->cut))
-        return false;
-    on_disk->cut = VNODE_NO_CUT;
-    if (on_disk->has_snapshot)
-        journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
-    return true;
+    return TORC_LIKELY(!vnode_stamp_is_due(&set->disk->vnode[vnode])) ||
+           vnode_stamp_write(set, vnode);
 }
 
 bool vnode_disk_all_committed(struct vnode_set *set)
@@ -187,7 +181,8 @@ static bool written_vnode(struct vnode_set *set, uint32_t vnode, enum written_pa
     if (!on_disk->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
-    bool fits = vnode_disk_suspect(set, vnode) && written_cut(set, vnode);
+    /* The cut comes first, since the sync of any later record counts as that of the log. */
+    bool fits = written_cut(set, vnode) && vnode_disk_suspect(set, vnode);
     while (fits && cold->written < log_last(log, vnode)) {
         const struct wire_entry *entry = log_entry(log, vnode, cold->written + 1);
         fits = written_entry(set, vnode, entry);
@@ -321,6 +316,8 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
         written_entries(set); /* those that waited for this step */
     if (tidies) {
         disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
+        if (journal_full(disk->journal)) /* or a chain could not resume, not even for reads */
+            vnode_stamp_write_all(set);
         vnode_disk_list_timer(set);
         journal_tidy(disk->journal);
         if (disk->journal->lists.is_due)
@@ -344,20 +341,6 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
 
 /* ---- what happens to a vnode ---- */
 
-void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
-{
-    struct chain_cold *cold = &set->chains.cold[vnode];
-    if (set->disk == NULL || !set->disk->vnode[vnode].based)
-        return; /* its records on disk are not continued */
-    journal_void(set->disk->journal, vnode);
-    chain_clear_durable(&set->chains, vnode);
-    set->disk->vnode[vnode].cut = number;
-    vnode_disk_committed(set, vnode); /* before any entry that gets the freed memory */
-    if (cold->written > number)
-        cold->written = number;
-    chain_unwritten(&set->chains, vnode);
-}
-
 void vnode_disk_supersede(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_disk *disk = set->disk;
@@ -374,13 +357,17 @@ void vnode_disk_supersede(struct vnode_set *set, uint32_t vnode)
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;
     set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
+    vnode_stamp_partial(set, vnode);
 }
 
 void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
 {
     vnode_disk_supersede(set, vnode);
-    if (set->disk != NULL)
-        journal_forget(set->disk->journal, vnode);
+    if (set->disk == NULL)
+        return;
+    journal_forget(set->disk->journal, vnode);
+    set->disk->vnode[vnode].stamp.epoch = 0;
+    set->disk->vnode[vnode].stamp.is_uncut = false;
 }
 
 void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)

@@ -3,7 +3,8 @@
  * Vnodes with durability `disk`: what they write to the worker's journal
  * (engine/storage/journal.h), and how they are recovered from it.
  *
- *   journal_write.c     entries, commit indexes and cuts; what was synced
+ *   journal_write.c     entries and commit indexes; what was synced
+ *   journal_stamp.c     cuts and stamps
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
  *   journal_list.c      which vnodes the stream has
@@ -21,10 +22,21 @@
 
 #include "engine/replication/vnode.h"
 #include "engine/storage/journal.h"
+#include "engine/wire/lineage.h"
 
 #define VNODE_NO_CUT UINT64_MAX
 
+/* What a log's newest STAMP says, or is about to. */
+struct vnode_stamp {
+    uint64_t epoch;
+    uint64_t of_chain; /* the epoch that it gets once it agrees with its chain */
+    bool is_partial;
+    bool is_due;   /* it is not written yet */
+    bool is_uncut; /* a cut or a new epoch is not synced yet */
+};
+
 struct vnode_on_disk {
+    struct vnode_stamp stamp;
     uint64_t committed;     /* commit index that was written last */
     uint64_t cut;           /* a truncation that is not written yet; VNODE_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
@@ -134,8 +146,6 @@ static inline bool vnode_disk_lacks_quota(const struct vnode_set *set, uint32_t 
 void vnode_disk_follow(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
 /* The vnode is a full member, or a complete joiner: schedules a snapshot if it has none. */
 void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
-/* Its log was cut to `number`. */
-void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
 /* Its records end here, and it begins again with another snapshot. Until that is synced, they stay,
  * and a start restores them (rule N5). */
 void vnode_disk_supersede(struct vnode_set *set, uint32_t vnode);
@@ -147,6 +157,27 @@ void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
 bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode);
 /* Its commit index has grown. */
 void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
+
+/* ---- journal_stamp.c ---- */
+
+/* The vnode's log was cut to `number`. Does nothing where durability is memory. */
+void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
+/* N11: the vnode is a full member, or a joiner whose log agrees with the tail's. */
+void vnode_stamp_agree(struct vnode_set *set, uint32_t vnode);
+/* N12: call before a vnode gives up entries that may have been acknowledged. */
+void vnode_stamp_partial(struct vnode_set *set, uint32_t vnode);
+/* Call behind the BEGIN of a snapshot, which makes the earlier records obsolete. */
+void vnode_stamp_repeat(struct vnode_set *set, uint32_t vnode);
+/* True if a cut or a stamp has to be written before any other record of the vnode. */
+static inline bool vnode_stamp_is_due(const struct vnode_on_disk *on_disk)
+{
+    return on_disk->cut != VNODE_NO_CUT || on_disk->stamp.is_due;
+}
+/* Writes it. False: there is no buffer now. */
+bool vnode_stamp_write(struct vnode_set *set, uint32_t vnode);
+/* Writes those of all vnodes, for a disk that is too full for entries. */
+void vnode_stamp_write_all(struct vnode_set *set);
+struct lineage vnode_lineage(const struct vnode_set *set, uint32_t vnode);
 
 /* ---- journal_list.c ---- */
 

@@ -10,7 +10,6 @@
 /* X(name, what goes wrong) */
 #define KNOWN_FAULT_LIST(X)                                                                        \
     X(full_logs, "after all nodes have crashed with full logs, chains take no write")              \
-    X(uneven_power, "two of three nodes serve nothing if one of them lost power first")            \
     X(forgotten_majority, "after a hiccup, a damaged replica is not repaired by itself")           \
     X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")
 

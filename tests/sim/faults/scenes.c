@@ -25,8 +25,7 @@ static void plan_full_logs(struct plan *plan)
 
 void scenes_draw(struct plan *plan)
 {
-    static const enum plan_scene scene_of[KNOWN_FAULTS] = {
-        [KNOWN_full_logs] = SCENE_FULL_LOGS, [KNOWN_uneven_power] = SCENE_UNEVEN_POWER};
+    static const enum plan_scene scene_of[KNOWN_FAULTS] = {[KNOWN_full_logs] = SCENE_FULL_LOGS};
     struct prng prng = {plan->seed ^ 0x5ce9e5ull};
     if (plan->kind == PLAN_VARIED || !plan_is_on_disk(plan) || plan->recovers || plan->settings)
         return;
@@ -119,8 +118,7 @@ static void play_uneven_power(struct run *run, struct prng *prng)
         if (id != late)
             start(run, id);
     world_run(run->world, 2 * plan_data_away_ns(&run->plan));
-    if (plan_shows(&run->plan, KNOWN_uneven_power) && run->plan.kind == PLAN_SHIPPED &&
-        has_one_class(run))
+    if (run->plan.kind == PLAN_SHIPPED && has_one_class(run))
         progress_demand(run->progress, PROBE_WRITES);
 }
 

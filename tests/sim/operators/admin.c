@@ -7,6 +7,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/node/recovery/restore_streams.h"
 #include "tests/harness/excuses.h"
@@ -177,7 +178,8 @@ static bool copy_needs_restart(const struct admin *admin, uint32_t place)
     const unsigned leader = world_leader(admin->world);
     const struct membership *m =
         leader != 0 ? world_node(admin->world, leader)->control->membership : NULL;
-    return m != NULL && m->stale.newest[place].copy.state == WIRE_COPY_ON_DISK;
+    const struct copy_record *newest = m != NULL ? copy_table_newest_stale(m, place) : NULL;
+    return newest != NULL && newest->stale_state == WIRE_COPY_ON_DISK;
 }
 
 /* The first partition, from a drawn one on, that is lost; false: none is. */

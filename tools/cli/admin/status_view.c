@@ -295,6 +295,21 @@ void status_print_members(const struct status *status)
 }
 
 /* Why a chain lacks a replica or is changing. */
+/* Of waits_for_log. */
+static const struct cli_item chain_causes[] = {
+    {"unreported", "waits until a node that has just returned has reported its log"},
+    {"grace", "resumes by itself after data_away, or sooner if its other replica returns"},
+    {"absent", "needs the log of a node that is down. If that is lost, torc partition reset NUMBER "
+               "--accept-loss continues with the longest log; otherwise start it"},
+    {"short_log",
+        "its undamaged logs lack writes that were committed. If no other replica can "
+        "return, torc partition reset NUMBER --accept-loss continues with the longest log"},
+    {"damage",
+        "all its replicas are back, but none has a log that is known to be whole: see torc log "
+        "verify. torc partition reset NUMBER --accept-loss continues with the longest log"},
+    {0},
+};
+
 static const struct cli_item chain_whys[] = {
     {"waits_for_reset",
         "its last replicas have lost their data: torc partition reset "
@@ -335,8 +350,8 @@ const char *status_explain(const struct cli_item *item, const char *name)
 /* True if two chains lack as many replicas, for the same reason. */
 static bool lack_the_same(const json_t *a, const json_t *b)
 {
-    static const char *const fields[] = {
-        "has", "of", "why", "member", "writes", "class", "copy", "copy_age_s", "copy_needs"};
+    static const char *const fields[] = {"has", "of", "why", "member", "writes", "class", "copy",
+        "copy_age_s", "copy_needs", "cause"};
     for (size_t i = 0; i < CLI_COUNT(fields); i++) {
         const json_t *one = json_object_get(a, fields[i]), *other = json_object_get(b, fields[i]);
         if (one != other && !json_equal(one, other))
@@ -392,6 +407,8 @@ static void print_chain(const json_t *status, const json_t *chain, long long las
             ": %lld of %lld replicas: ", status_number(chain, "has"), status_number(chain, "of"));
     if (excluded != 0)
         printf("no other node is up and has capacity: see above why node %lld is down", excluded);
+    else if (json_object_get(chain, "cause") != NULL)
+        fputs(status_explain(chain_causes, status_text(chain, "cause")), stdout);
     else
         fputs(status_explain(chain_whys, why), stdout);
     if (status_number(chain, "member") != 0)

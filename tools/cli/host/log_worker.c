@@ -24,7 +24,8 @@ static const struct {
     [JOURNAL_HEIR] = {"heir", sizeof(struct journal_heir)},
     [JOURNAL_DELTA] = {"delta", sizeof(struct journal_delta)},
     [JOURNAL_CHANGES] = {"changes", sizeof(struct journal_piece)},
-    [JOURNAL_LIST] = {"list", sizeof(struct journal_list)}};
+    [JOURNAL_LIST] = {"list", sizeof(struct journal_list)},
+    [JOURNAL_STAMP] = {"stamp", sizeof(struct journal_stamp)}};
 
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
 {
@@ -77,6 +78,12 @@ bool log_worker_record(json_t *json, const struct disk_scan_item *item)
         cli_set_number(json, "number", head->number);
         cli_set_number(json, "lost", ((const struct journal_list *)head)->lost);
         cli_set_number(json, "flags", ((const struct journal_list *)head)->flags);
+        break;
+    case JOURNAL_STAMP:
+        if (head->number != UINT64_MAX)
+            cli_set_number(json, "number", head->number);
+        cli_set_number(json, "epoch", ((const struct journal_stamp *)head)->epoch);
+        cli_set_number(json, "flags", ((const struct journal_stamp *)head)->flags);
         break;
     case JOURNAL_LEFT:
         break;

@@ -17,7 +17,7 @@ static void kinds_to_come_are_not_known(void **state)
     const struct journal_begin record = {.life = 1};
     for (uint16_t kind = 0; kind < 40; kind++)
         assert_int_equal(journal_record_is_known(kind, &record, kind == JOURNAL_LIST ? 32 : 4096),
-            kind >= JOURNAL_BEGIN && kind <= JOURNAL_LIST);
+            kind >= JOURNAL_BEGIN && kind <= JOURNAL_STAMP);
 }
 
 static void records_have_the_length_of_their_kind(void **state)
@@ -27,7 +27,7 @@ static void records_have_the_length_of_their_kind(void **state)
         uint16_t kind;
         uint32_t bytes;
     } min[] = {{JOURNAL_BEGIN, 40}, {JOURNAL_PIECE, 24}, {JOURNAL_WHOLE, 16}, {JOURNAL_ENTRY, 96},
-        {JOURNAL_COMMITTED, 16}, {JOURNAL_PLACES, 16}, {JOURNAL_LIST, 32}};
+        {JOURNAL_COMMITTED, 16}, {JOURNAL_PLACES, 16}, {JOURNAL_LIST, 32}, {JOURNAL_STAMP, 32}};
     const uint8_t record[4096] = {0};
     for (unsigned i = 0; i < sizeof min / sizeof *min; i++) {
         assert_true(journal_record_is_known(min[i].kind, record, min[i].bytes));
