@@ -132,6 +132,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the network link is down"
           description: "check the cable and the switch"
+      - alert: TorcBondDegraded
+        expr: (torc_condition{job="torc",condition="bond_degraded"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a port of this node's bond does not work"
+          description: "its log names the port; check that cable and its switch"
       - alert: TorcBypassLost
         expr: (torc_condition{job="torc",condition="bypass_lost"}) > 0
         for: 10m

@@ -68,11 +68,12 @@ enum {
 };
 
 struct host_port_watch {
-    bool is_new; /* true: the next four belong to control; false: to the watcher */
+    bool is_new; /* true: the next five belong to control; false: to the watcher */
     enum torc_link_state link;
     const char *bypass_fault;
     struct torc_net_stats stats;
     uint64_t card_events[NET_CARD_EVENTS];
+    struct net_bond bond;
 
     /* The watcher's own. */
     bool has_reported;   /* a state of the link to control */

@@ -18,6 +18,12 @@ enum net_card_event {
     NET_CARD_EVENTS
 };
 
+/* All 0 for a single card. */
+struct net_bond {
+    uint32_t ports, working;
+    uint64_t failovers; /* changes of the active port */
+};
+
 struct net_card {
     /* A text is "" and a number 0 if the card does not report it. */
     char driver[32], firmware[64];
@@ -27,6 +33,7 @@ struct net_card {
     uint64_t page_bytes;
     uint32_t speed_mbps;
     bool has_sent; /* it has counted a frame as sent, or a neighbour has answered one */
+    struct net_bond bond;
     /* Since the port was opened, also across resets. */
     uint64_t events[NET_CARD_EVENTS];
     unsigned counters;

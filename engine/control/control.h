@@ -136,6 +136,8 @@ struct control {
     enum torc_link_state link;
     bool awaits_port;                                /* see node_await_port */
     uint64_t card_errors, card_dropped, card_pauses; /* see node_card_stats */
+    uint32_t bond_ports, bond_ports_working;         /* see node_bond_stats */
+    uint64_t bond_failovers;                         /* likewise */
     uint64_t rx_kernel, tx_kernel;                   /* see node_kernel_stats */
     const char *bypass_fault;                        /* see node_bypass_fault */
     uint64_t store_refused;                          /* writes refused as FULL so far, */

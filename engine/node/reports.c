@@ -15,3 +15,11 @@ void node_audit_to(struct node *node, void (*write)(void *context, const char *l
     node->control->audit.write = write;
     node->control->audit.context = context;
 }
+
+void node_bond_stats(struct node *node, uint32_t ports, uint32_t working, uint64_t failovers)
+{
+    TORC_ASSERT(working <= ports);
+    node->control->bond_ports = ports;
+    node->control->bond_ports_working = working;
+    node->control->bond_failovers = failovers;
+}

@@ -21,4 +21,8 @@ void node_host_conditions(struct node *node, uint64_t bits);
 void node_audit_to(
     struct node *node, void (*write)(void *context, const char *line), void *context);
 
+/* Tells control how many ports the node's bond has, how many of them work, and how often the active
+ * one has changed. */
+void node_bond_stats(struct node *node, uint32_t ports, uint32_t working, uint64_t failovers);
+
 #endif

@@ -6,6 +6,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/control/control.h"
+#include "engine/node/reports.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
@@ -152,6 +153,12 @@ static void a_link_that_is_down_is_a_warning(void **state)
     ASSERT_CONDITION(world, HEALTH_CLUSTER, link_down);
     assert_false(health_is_ok(world));
     node_net_stats(world_node(world, 2), &(struct torc_net_stats){0}, TORC_LINK_UP);
+    assert_true(health_await_ok(world));
+    node_bond_stats(world_node(world, 2), 2, 1, 0);
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, bond_degraded);
+    assert_false(health_is_ok(world));
+    assert_true(health_is_ready(world, 2));
+    node_bond_stats(world_node(world, 2), 2, 2, 1);
     assert_true(health_await_ok(world));
     node_bypass_fault(world_node(world, 2), "xdp: the interface was removed");
     ASSERT_CONDITION(world, HEALTH_CLUSTER, bypass_lost);

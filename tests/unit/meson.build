@@ -9,7 +9,7 @@ unit_folders = {
   'drivers/config': ['host_config', 'host_config_wrong', 'host_text'],
   'drivers/host': ['host_clock', 'host_cores', 'host_disk', 'host_fit', 'host_keys', 'host_memory', 'host_protect', 'host_scrub',
     'host_steer', 'host_storage', 'host_trace'],
-  'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
+  'drivers/net': ['net_bond', 'net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
     'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
   'examples': ['region'],
   'lib/table': ['table_calls', 'table_operators', 'table_races', 'table_random', 'table_repair', 'table_sqlite'],

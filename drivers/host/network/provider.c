@@ -127,6 +127,9 @@ static int dpdk_port_open(
 {
     const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
+    uint32_t peer[TORC_NODES_MAX];
+    for (uint32_t i = 0; i < config->members; i++)
+        peer[i] = config->member[i].address.ip;
     struct torc_dpdk_config dpdk = {
         .device = config->dpdk.device,
         .ip = self->address.ip,
@@ -139,6 +142,8 @@ static int dpdk_port_open(
         .descriptors = (uint16_t)config->dpdk.descriptors,
         .polls = config->idle == HOST_IDLE_POLL,
         .packet_bytes = config->mtu != 0 ? host_packet_bytes(config, 0) : 0,
+        .peer = peer,
+        .peers = config->members,
     };
     const struct torc_dpdk_telemetry telemetry = {
         .stats = telemetry_stats, .ring = telemetry_ring, .context = node};

@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/node/reports.h"
+
 #define PASSED_PACKETS 10000u /* the share of passed packets is judged over so many */
 #define PASSED_PERCENT 5u
 #define MUTE_LOOKS     10u /* until a card that has sent nothing counts as down */
@@ -105,6 +107,7 @@ void host_port_look(struct torc_node *node)
     watch->has_reported = true;
     watch->link = is_mute ? TORC_LINK_DOWN : link;
     memcpy(watch->card_events, card.events, sizeof card.events);
+    watch->bond = card.bond;
     watch->bypass_fault = fault;
     watch->stats = stats;
     __atomic_store_n(&watch->is_new, true, __ATOMIC_RELEASE);
@@ -118,6 +121,7 @@ void host_port_tick(struct torc_node *node)
     node_net_stats(node->engine, &watch->stats, watch->link);
     node_card_stats(node->engine, watch->card_events[NET_CARD_ERRORS],
         watch->card_events[NET_CARD_DROPPED], watch->card_events[NET_CARD_PAUSES]);
+    node_bond_stats(node->engine, watch->bond.ports, watch->bond.working, watch->bond.failovers);
     node_bypass_fault(node->engine, watch->bypass_fault);
     __atomic_store_n(&watch->is_new, false, __ATOMIC_RELEASE);
 }

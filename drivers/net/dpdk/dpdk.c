@@ -7,6 +7,7 @@
 
 #include <rte_dev.h>
 
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 #include "drivers/net/tos.h"
 #include <torc/error.h>
@@ -153,6 +154,7 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
 static void dpdk_close(struct torc_net *base)
 {
     struct dpdk_net *net = (struct dpdk_net *)base;
+    dpdk_bond_stop(net);
     dpdk_events_unwatch(net);
     dpdk_steer_remove_rules(net);
     dpdk_af_xdp_close(net);
@@ -171,6 +173,7 @@ static void dpdk_close(struct torc_net *base)
     }
     if (net->mesh)
         dpdk_mesh_release(net->mesh);
+    free(net->bond);
     free(net);
 }
 

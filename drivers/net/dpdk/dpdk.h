@@ -41,6 +41,9 @@ struct torc_dpdk_config {
     bool udp_checksum;     /* fill it in; otherwise 0, which is none: packets have a CRC */
     bool polls;            /* wait is never called, so the card needs no receive interrupts */
     bool borrows;          /* a port that exists already is the program's, and is not closed */
+    /* Addresses of the cluster's members, which a bond probes. Read only while the port opens. */
+    const uint32_t *peer;
+    unsigned peers;
 };
 
 /*

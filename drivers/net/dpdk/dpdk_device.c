@@ -86,6 +86,7 @@ static const char *device_bond(struct dpdk_device *device)
     if (strcmp(mode, "1") != 0 && strcmp(mode, "2") != 0 && strcmp(mode, "4") != 0)
         return "a bond's mode must be 1 (active and backup), 2 (static) or 4 (LACP)";
     device->uses_lacp = mode[0] == '4';
+    device->has_spare_ports = mode[0] == '1' && device->members > 1;
     return NULL;
 }
 

@@ -26,6 +26,7 @@ struct dpdk_device {
     char iface[64];               /* the interface that must be there already, or "" */
     uint32_t receive_packets;     /* what the text says about a queue's length; 0: nothing */
     bool is_bond, uses_lacp, is_netvsc;
+    bool has_spare_ports; /* a bond in mode 1 with several members */
     unsigned members, cards;
     char member[DPDK_MEMBERS_MAX][64];            /* of a bond, as they are written */
     char card[DPDK_MEMBERS_MAX][DPDK_CARD_BYTES]; /* all PCI addresses, as in /sys */

@@ -15,6 +15,7 @@
 #include <rte_pause.h>
 #include <rte_timer.h>
 
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 
 #define EVENTS_TICK_NS  50000000u /* LACP needs a call to send at least every 100 ms */
@@ -197,5 +198,9 @@ bool dpdk_events_attend(struct dpdk_queue *queue, uint64_t now_ns)
         (void)rte_eth_tx_done_cleanup(queue->port, queue->number, 0);
     if (net->device.uses_lacp || net->cleans_up)
         queue->attend_ns = RTE_MIN(queue->attend_ns, now_ns + EVENTS_TICK_NS);
+    if (dpdk_bond_is_probed(queue)) {
+        dpdk_bond_attend(queue, now_ns);
+        queue->attend_ns = RTE_MIN(queue->attend_ns, now_ns + DPDK_BOND_TICK_NS);
+    }
     return true;
 }

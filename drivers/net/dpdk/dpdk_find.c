@@ -3,11 +3,13 @@
  * Finds the port that a device text names, or says why there is none that can work.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <rte_dev.h>
 #include <rte_errno.h>
 
 #include "drivers/net/dpdk/dpdk_advice.h"
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_card.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 #include <torc/error.h>
@@ -103,12 +105,17 @@ int dpdk_in_use(const struct dpdk_net *net, char *error, size_t bytes)
 static int find_bond(struct dpdk_net *net, char *error, size_t bytes)
 {
     const struct rte_eth_conf plain = {0};
+    net->bond = calloc(1, sizeof *net->bond);
+    if (net->bond == NULL)
+        return dpdk_fail(error, bytes, TORC_ENOMEM, "not enough memory for a bond");
     for (unsigned i = 0; i < net->device.members; i++) {
         uint16_t member = 0;
         const int result = find_existing(net->device.member[i], &member, error, bytes);
         if (result != 0)
             return result;
         net->members |= 1ull << member;
+        net->bond->port[i].id = member;
+        net->bond->port[i].own_mac = dpdk_port_mac(member);
     }
     int result = find_virtual(net, error, bytes);
     if (result != 0)

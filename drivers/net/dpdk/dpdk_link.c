@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 
 #define LINK_TOO_BIG_NS    10000000000ull /* how long a router's word is shown */
@@ -133,6 +134,7 @@ enum torc_link_state dpdk_link(struct torc_net *base)
         net->was_up = false;
         return state;
     }
+    dpdk_bond_look(net);
     rte_eth_dev_get_mtu(net->port, &port_mtu);
     bool up = rte_eth_link_get_nowait(net->port, &link) == 0 && link.link_status == RTE_ETH_LINK_UP;
     uint32_t mtu = port_mtu;

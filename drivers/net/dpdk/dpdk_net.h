@@ -10,6 +10,7 @@
 #include "drivers/net/dpdk/dpdk_rss.h"
 
 struct dpdk_af_xdp;
+struct dpdk_bond;
 struct dpdk_mesh;
 
 /* Sets of ports have a bit for each port id. The watcher is the thread that calls link. */
@@ -67,6 +68,7 @@ struct dpdk_net {
     struct frame_self self;
     struct dpdk_events events;
     uint64_t members;           /* the ports in a bond, a bit for each */
+    struct dpdk_bond *bond;     /* NULL: the port is no bond */
     struct dpdk_mesh *mesh;     /* NULL, or what ports of one mesh share */
     struct dpdk_af_xdp *af_xdp; /* NULL: the port has another driver */
     uint32_t receive_packets;
@@ -100,6 +102,13 @@ struct dpdk_net {
 static inline struct dpdk_queue *dpdk_queue_of(struct torc_net *net, unsigned queue)
 {
     return ((struct dpdk_net *)net)->queue[queue];
+}
+
+static inline uint64_t dpdk_port_mac(uint16_t port)
+{
+    struct rte_ether_addr mac = {0};
+    (void)rte_eth_macaddr_get(port, &mac);
+    return frame_load_mac(mac.addr_bytes);
 }
 
 /* One line for the operator; returns -code. */
@@ -182,7 +191,7 @@ bool dpdk_events_attend(struct dpdk_queue *queue, uint64_t now_ns);
 
 /* dpdk_link.c */
 enum torc_link_state dpdk_link(struct torc_net *net);
-/* The watcher: lets the first queue announce the port's address. */
+/* Any thread: lets the first queue announce the port's address. */
 void dpdk_link_announce(struct dpdk_net *net);
 void dpdk_stats(struct torc_net *net, struct torc_net_stats *stats);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 
 /* An ARP request for `ip` to `mac`; the reply may come in on any queue. */
@@ -35,6 +36,8 @@ static void route_confirm(struct dpdk_queue *queue, struct dpdk_slot *slot)
     if (hop && slot->heard_ns)
         neighbours_learn(&queue->neighbours, hop, dpdk_slot_mac(queue, slot), slot->heard_ns,
             NEIGHBOUR_BY_PACKET);
+    if (slot->heard_ns && dpdk_bond_is_probed(queue))
+        bond_monitor_heard(&queue->net->bond->monitor, hop);
     slot->heard_ns = 0;
 }
 
@@ -42,6 +45,8 @@ static void route_confirm(struct dpdk_queue *queue, struct dpdk_slot *slot)
 static struct neighbour_answer route_station(
     struct dpdk_queue *queue, uint32_t hop, uint64_t now_ns)
 {
+    if (dpdk_bond_is_probed(queue))
+        bond_monitor_wanted(&queue->net->bond->monitor, hop);
     if (queue->net->net.queues > 1)
         route_consult(queue, hop);
     struct neighbour_answer answer = neighbours_lookup(&queue->neighbours, hop, now_ns);
@@ -94,6 +99,8 @@ void dpdk_heard(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t no
 {
     if (!frame_is_neighbour(&queue->self, ip) || frame_mac_is_group(mac))
         return;
+    if (dpdk_bond_is_probed(queue))
+        bond_monitor_heard(&queue->net->bond->monitor, ip);
     if (neighbours_learn(&queue->neighbours, ip, mac, now_ns, NEIGHBOUR_BY_PACKET))
         route_expire(queue, ip, mac);
 }

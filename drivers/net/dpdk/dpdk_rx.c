@@ -12,6 +12,7 @@
  * frames take rx_slow. On a virtual link, several datagrams may arrive as one frame, which train.h
  * calls a train.
  */
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 #include "engine/base/prefetch.h"
 
@@ -54,6 +55,10 @@ static bool rx_other(struct dpdk_queue *queue, struct rte_mbuf *packet, enum fra
         __atomic_store_n(&queue->counters.was_answered, true, __ATOMIC_RELAXED);
         dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
         return false;
+    case FRAME_ARP_PROBED:
+        if (dpdk_bond_is_probed(queue))
+            dpdk_bond_answered(queue, frame, view);
+        __attribute__((fallthrough));
     case FRAME_ARP_NEWS:
         dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_NEWS);
         return false;

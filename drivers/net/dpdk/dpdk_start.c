@@ -4,6 +4,7 @@
  */
 #include <rte_errno.h>
 
+#include "drivers/net/dpdk/dpdk_bond.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 #include <torc/error.h>
 
@@ -167,9 +168,7 @@ static bool start_has_interrupts(const struct dpdk_net *net)
 /* What follows each start. A bond has its MAC only now, and a reset may change a card's. */
 static int start_finish(struct dpdk_net *net, char *error, size_t bytes)
 {
-    struct rte_ether_addr mac = {0};
-    rte_eth_macaddr_get(net->port, &mac);
-    net->self.mac = frame_load_mac(mac.addr_bytes);
+    net->self.mac = dpdk_port_mac(net->port);
     /* The host passes tagged frames to a virtual function only if that has asked for the VLAN. */
     int result = net->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER
                      ? rte_eth_dev_vlan_filter(net->port, net->config.vlan, 1)
@@ -190,6 +189,7 @@ static int start_finish(struct dpdk_net *net, char *error, size_t bytes)
     if (result != 0)
         return start_failed(net, result, error, bytes);
     net->interrupts = start_has_interrupts(net);
+    dpdk_bond_start(net);
     return 0;
 }
 
@@ -241,6 +241,7 @@ int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
 
 int dpdk_restart(struct dpdk_net *net, uint64_t ports, char *error, size_t bytes)
 {
+    dpdk_bond_stop(net);
     dpdk_steer_remove_rules(net);
     /* A port that has failed may fail to stop, too. */
     (void)rte_eth_dev_stop(net->port);

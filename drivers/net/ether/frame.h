@@ -105,6 +105,14 @@ static inline bool frame_mac_is_group(uint64_t mac)
     return mac & 1u;
 }
 
+/* The sender of an ARP probe gives no address, or this one, which no host can have. */
+#define FRAME_PROBER_IP 1u
+
+static inline bool frame_is_prober(uint32_t ip)
+{
+    return ip == 0 || ip == FRAME_PROBER_IP;
+}
+
 /* Can this be the address of another host on our link? With a prefix of 32, only the gateway is. */
 static inline bool frame_is_neighbour(const struct frame_self *self, uint32_t ip)
 {

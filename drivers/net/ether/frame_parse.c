@@ -107,6 +107,8 @@ static enum frame_kind parse_arp(
         return FRAME_NOT_FOR_US;
     if (to_us && operation == ARP_REPLY)
         return FRAME_ARP_REPLY;
+    if (operation == ARP_REPLY && frame_is_prober(frame_load32(data + 24)))
+        return FRAME_ARP_PROBED;
     return operation == ARP_REQUEST || operation == ARP_REPLY ? FRAME_ARP_NEWS : FRAME_NOT_FOR_US;
 }
 

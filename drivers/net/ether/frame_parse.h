@@ -17,6 +17,7 @@ enum frame_kind {
     FRAME_UDP,          /* a payload for one of our ports */
     FRAME_ARP_REQUEST,  /* who has our address? */
     FRAME_ARP_REPLY,    /* an answer to us */
+    FRAME_ARP_PROBED,   /* a neighbour answers a probe */
     FRAME_ARP_NEWS,     /* somebody tells everybody where an address is */
     FRAME_ECHO,         /* ICMP echo request to us, checksum right */
     FRAME_TOO_BIG,      /* ICMP: a router on our path has an MTU below FRAME_MTU_MIN */

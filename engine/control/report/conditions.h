@@ -77,6 +77,8 @@ enum condition_source {
         "torc member add adds it to the cluster")                                                  \
     X(link_down, WARNING, NODE, UNREADY, 60, "the network link is down",                           \
         "check the cable and the switch")                                                          \
+    X(bond_degraded, WARNING, NODE, QUIET, 60, "a port of this node's bond does not work",         \
+        "its log names the port; check that cable and its switch")                                 \
     X(bypass_lost, WARNING, NODE, QUIET, 600, "this node's packets do not bypass the kernel",      \
         "its log names the cause")                                                                 \
     X(clients_refused, WARNING, NODE, QUIET, 60,                                                   \

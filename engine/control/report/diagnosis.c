@@ -469,6 +469,8 @@ void diagnosis_update(struct membership *m)
     if (m->control->link != TORC_LINK_UP)
         health_report(facts, CONDITION(link_down),
             m->control->link == TORC_LINK_MTU_SMALL ? HEALTH_MTU_SMALL : NULL);
+    if (m->control->bond_ports_working < m->control->bond_ports)
+        health_report(facts, CONDITION(bond_degraded), NULL);
     if (m->control->bypass_fault != NULL)
         health_report(facts, CONDITION(bypass_lost), m->control->bypass_fault);
     if (m->control->disk.damaged_segments != 0)

@@ -131,6 +131,9 @@ void control_stats_write(struct control *control)
     stats_line(&text, "net.", "card_errors", control->card_errors);
     stats_line(&text, "net.", "card_dropped", control->card_dropped);
     stats_line(&text, "net.", "card_pauses", control->card_pauses);
+    stats_line(&text, "net.", "bond_ports", control->bond_ports);
+    stats_line(&text, "net.", "bond_ports_working", control->bond_ports_working);
+    stats_line(&text, "net.", "bond_failovers", control->bond_failovers);
     stats_mtu(&text, control);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
     if (control->disk.is_present) {
