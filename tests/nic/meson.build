@@ -77,7 +77,7 @@ if get_option('dpdk')
     suite: 'nic', timeout: 440)
   test('nic-cards-igb', files('cards'), args: 'igb', env: {'TORC_BUILD': meson.project_build_root()},
     depends: [torcd, torc], suite: 'nic', timeout: 440)
-  foreach name : ['host', 'placement']
+  foreach name : ['bond', 'host', 'placement']
     test('nic-cards-' + name, files('cards'), args: name, env: {'TORC_BUILD': meson.project_build_root()},
       depends: [torcd, torc, example_lookup], suite: ['nic', 'long'], is_parallel: false, timeout: 1840)
   endforeach
@@ -86,5 +86,6 @@ if get_option('dpdk')
   test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 300)
   test('lab-generators', files('lab_generators'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
+  test('lab-bond', files('lab_bond'), env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 300)
   test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic', timeout: 180)
 endif
