@@ -26,7 +26,8 @@ if processor_needs != ''
 endif
 
 # Raft's storage on any disk driver; the simulator uses it too.
-host_storage = static_library('torc_host_storage', files('storage/log_raft.c', 'storage/storage.c', 'storage/storage_read.c', 'storage/stream.c'),
+host_storage_sources = files('storage/log_raft.c', 'storage/storage.c', 'storage/storage_read.c', 'storage/stream.c')
+host_storage = static_library('torc_host_storage', host_storage_sources,
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], pic: true)
 host_storage_dep = declare_dependency(link_with: host_storage, dependencies: engine_dep)
@@ -52,11 +53,12 @@ host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp
 host_thread_sources = files('threads/watch.c', 'threads/watch_disk.c', 'threads/watch_port.c', 'threads/watcher.c', 'threads/worker.c')
 host_start_sources = files('storage/disk_restore.c', 'threads/start.c', 'storage/stream.c')  # for tests/stress
 host_worker_sources = files('network/steer.c') + host_thread_sources
-host = static_library('torc_host', files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk.c', 'layout.c', 'node.c', 'stop.c',
+host_sources = files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk.c', 'layout.c', 'node.c', 'stop.c',
   'network/inbox.c', 'network/junction.c', 'threads/worker_client.c',
   'threads/program.c', 'network/protect.c', 'network/provider.c', 'threads/question.c', 'storage/disk_restore.c',
   'diagnostics/audit_log.c', 'diagnostics/repeats.c', 'storage/scrub.c', 'service.c', 'diagnostics/trace.c',
-  'storage/data_dir.c', 'diagnostics/monitor.c', 'threads/updates.c', 'threads/start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
+  'storage/data_dir.c', 'diagnostics/monitor.c', 'threads/update_pool.c', 'threads/updates.c', 'threads/start.c')
+host = static_library('torc_host', host_sources, host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: [host, net_frame],
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])

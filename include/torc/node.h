@@ -445,7 +445,8 @@ bool torc_node_in_update(void);
  * Runs one step of an attached worker: receives up to TORC_RX_BURST packets, runs timers, and
  * sends. It also drives the worker's client. It never sleeps. Apart from its driver's, it makes
  * system calls only to submit disk writes, to wake a worker that sleeps, and, except with
- * `net.driver: dpdk`, to wake the control thread.
+ * `net.driver: dpdk`, to wake the control thread. With `steer` or TORC_NODE_BUCKET_NAMES, it also
+ * calls malloc for updates that exceed the worker's buffer of 2 MiB, or wait for a bucket's name.
  *
  * Returns how many nanoseconds may pass until the next poll. With `net`, poll earlier if a packet
  * arrives or net->wake_fd[worker] becomes readable. Without `net`, poll in every turn of your loop,

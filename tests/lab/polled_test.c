@@ -341,6 +341,40 @@ static void steered_updates_have_their_bucket_from_the_first_on(void **unused)
     assert_string_equal(SEEN('g')->value, "500");
 }
 
+static void count_done(void *count, const struct torc_result *result)
+{
+    assert_int_equal(result->outcome, TORC_DONE);
+    ++*(unsigned *)count;
+}
+
+/* Worker 1 takes no updates here. Worker 0 may queue 18 MiB for it, or 940 of these values. */
+static void a_worker_waits_for_a_receiver_that_is_far_behind(void **unused)
+{
+    (void)unused;
+    static const char value[LONG_BYTES];
+    unsigned sent = 0, done = 0;
+    char key = 'g';
+    use("default");
+    do {
+        assert_true(++key < 'z');
+        assert_int_equal(torc_client_put(client, &key, 1, "", 0, TIMEOUT_NS, NULL, NULL), 0);
+        AWAIT(SEEN(key)->update.exists);
+    } while (SEEN(key)->update.worker != 0);
+    const unsigned before = causes[TORC_UPDATE_WRITTEN];
+    for (unsigned idle_turns = 0; idle_turns < 2000; idle_turns++) {
+        for (; sent < done + 16; sent++, idle_turns = 0)
+            assert_int_equal(torc_client_put(client, &key, 1, value, sizeof value, TIMEOUT_NS,
+                                 count_done, &done),
+                0);
+        assert_true(torc_client_poll(client, 0) >= 0 && poll_worker(0) >= 0);
+        assert_in_range(done, 0, 960);
+        if (idle_turns > 20)
+            usleep(50);
+    }
+    print_message("%u updates were queued\n", done);
+    AWAIT(done == sent && causes[TORC_UPDATE_WRITTEN] == before + sent);
+}
+
 static void a_key_stays_while_another_worker_has_it(void **unused)
 {
     (void)unused;
@@ -445,6 +479,7 @@ int main(void)
         cmocka_unit_test(workers_sleep_in_their_own_threads_while_keys_are_evicted),
         cmocka_unit_test(a_start_reports_what_the_disk_has),
         cmocka_unit_test(steered_updates_have_their_bucket_from_the_first_on),
+        cmocka_unit_test(a_worker_waits_for_a_receiver_that_is_far_behind),
         cmocka_unit_test(a_key_stays_while_another_worker_has_it),
         cmocka_unit_test(the_http_port_stays_free_unless_the_program_asks),
         cmocka_unit_test(pages_need_no_http_server),

@@ -318,7 +318,10 @@ static __attribute__((noinline)) bool work(
     bool was_busy = junction_client_is_due(junction, now_ns);
     if (was_busy)
         worker_client_turn(junction, now_ns);
-    if (needs_step || count != 0 || !inbox_is_empty(&junction->to_worker))
+    if (junction->node->updates.steer != NULL &&
+        host_updates_are_backed_up(junction->node, worker->number))
+        worker->burst.wake_ns = now_ns; /* the step stays due, and senders repeat their packets */
+    else if (needs_step || count != 0 || !inbox_is_empty(&junction->to_worker))
         was_busy |= step(worker, count);
     if (received != 0)
         worker->net->ops->release(worker->net, worker->number);

@@ -5,14 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "drivers/host/host.h"
+#include "drivers/host/threads/update_pool.h"
 #include "drivers/os.h"
 #include "engine/node/lookup.h"
 
 /* Of queued updates. It is more than a step of a copy reports, so that a queue shrinks. */
-#define UPDATES_PER_POLL 4096u
+#define UPDATES_PER_POLL  4096u
+#define BACKLOG_BYTES_MIN (UINT64_C(16) << 20)
 
 static_assert(TORC_WORKERS_MAX <= 64, "a bit for each worker");
 static_assert(sizeof(struct torc_update) == 64, "as released");
@@ -33,6 +36,7 @@ struct worker_updates {
     uint64_t revision;     /* of that ring, + 1; 0: there is none yet */
     struct node_mirror mirror;
     struct queued *_Atomic inbox; /* a stack, on which any worker pushes */
+    struct update_pool pool;      /* for those that this worker posts */
     /* By id; "": not known. The last keys of a bucket may go after rings have forgotten it. */
     char name[UINT16_MAX + 1][sizeof((struct ring_bucket *)0)->name];
 };
@@ -68,9 +72,15 @@ bool torc_node_has_key(const struct torc_update *update, uint64_t *holders)
 
 /* ---- queues ---- */
 
-static struct queued *copy_of(struct host_updates *updates, const struct torc_update *update)
+static size_t queued_bytes(const struct torc_update *update)
 {
-    struct queued *copy = malloc(sizeof *copy + update->key_bytes + update->value_bytes);
+    return sizeof(struct queued) + update->key_bytes + update->value_bytes;
+}
+
+/* `copy` is NULL if there was no memory for it. */
+static struct queued *fill(
+    struct host_updates *updates, struct queued *copy, const struct torc_update *update)
+{
     if (copy == NULL) {
         updates->has_lost = true;
         return NULL;
@@ -81,6 +91,12 @@ static struct queued *copy_of(struct host_updates *updates, const struct torc_up
         copy->update.value =
             memcpy(copy->bytes + update->key_bytes, update->value, update->value_bytes);
     return copy;
+}
+
+/* For an update that waits for its bucket's name. That may take long, and would block a pool. */
+static struct queued *copy_of(struct host_updates *updates, const struct torc_update *update)
+{
+    return fill(updates, malloc(queued_bytes(update)), update);
 }
 
 static void append(struct queue *queue, struct queued *queued)
@@ -104,6 +120,12 @@ static void free_all(struct queue *queue)
 }
 
 /* ---- to the receiver ---- */
+
+static struct update_pool *pool_of(
+    const struct host_updates *updates, const struct torc_update *update)
+{
+    return &updates->worker[update->worker].pool;
+}
 
 static void call_updated(void *context, const struct torc_update *update)
 {
@@ -131,7 +153,8 @@ static void wake(struct torc_node *node, unsigned number)
 static void post(struct torc_node *node, const struct torc_update *update)
 {
     struct worker_updates *receiver = &node->updates.worker[update->receiver];
-    struct queued *copy = copy_of(&node->updates, update), *top = receiver->inbox;
+    void *memory = update_pool_take(pool_of(&node->updates, update), queued_bytes(update));
+    struct queued *copy = fill(&node->updates, memory, update), *top = receiver->inbox;
     if (copy == NULL)
         return;
     do
@@ -228,11 +251,16 @@ bool host_updates_deliver(struct torc_node *node, unsigned number)
     for (; delivered < UPDATES_PER_POLL && (next = take_first(&worker->received)) != NULL;
          delivered++) {
         call_updated(updates, &next->update);
-        free(next);
+        update_pool_give(pool_of(updates, &next->update), next);
     }
     if ((updates->behind & bit) != 0 && fetches_the_last && STAILQ_EMPTY(&worker->received))
         updates->behind &= ~bit;
     return tried + delivered != 0;
+}
+
+bool host_updates_are_backed_up(const struct torc_node *node, unsigned number)
+{
+    return node->updates.worker[number].pool.overflow_bytes > node->updates.backlog_bytes;
 }
 
 bool host_updates_trouble(const struct torc_node *node, char *text, size_t bytes)
@@ -295,6 +323,8 @@ int host_updates_begin(struct torc_node *node, char *error)
         return 0;
     updates->worker = os_map(node->workers * sizeof *updates->worker);
     updates->has_lost = updates->worker == NULL;
+    /* The limit is high, since a join reports all keys in a short time. */
+    updates->backlog_bytes = MAX(node->config.kv_bytes / node->workers, BACKLOG_BYTES_MIN);
     host_progress(node, "reporting the stored keys to the program");
     updates->is_starting = true;
     for (unsigned i = 0; i < node->workers && has_store && updates->worker != NULL; i++)
@@ -320,9 +350,11 @@ void host_updates_end(struct torc_node *node)
         struct worker_updates *worker = &updates->worker[i];
         free_all(&worker->nameless);
         free_all(&worker->backlog);
-        free_all(&worker->received);
-        fetch_inbox(worker);
-        free_all(&worker->received);
+        for (fetch_inbox(worker); !STAILQ_EMPTY(&worker->received); fetch_inbox(worker)) {
+            struct queued *first = STAILQ_FIRST(&worker->received);
+            STAILQ_REMOVE_HEAD(&worker->received, link);
+            update_pool_give(pool_of(updates, &first->update), first);
+        }
     }
     (void)munmap(updates->worker, node->workers * sizeof *updates->worker);
     updates->worker = NULL;

@@ -7,8 +7,9 @@
  * read before there is any ring, and a head may get a new bucket before its tail does. With
  * `steer`, an update then passes through the inbox of the worker that the program chooses.
  *
- * The queues grow as needed, since a store cannot pause within a write. A worker that is not polled
- * costs the node its lease, which ends the flow of updates.
+ * The queues grow as needed, since a store cannot pause within a write. But a worker whose
+ * receivers are too far behind takes no further step until they catch up. No update is lost, and
+ * the cluster treats the node like any other that is slow.
  */
 #ifndef HOST_THREADS_UPDATES_H
 #define HOST_THREADS_UPDATES_H
@@ -20,9 +21,10 @@ struct host_updates {
     torc_steer_callback steer;    /* or NULL */
     void *context;
     bool wants_names;
-    bool has_queues;       /* host_updates_deliver may have work */
-    bool is_starting;      /* one thread acts for all workers */
-    _Atomic bool has_lost; /* an update, for lack of memory */
+    bool has_queues;        /* host_updates_deliver may have work */
+    bool is_starting;       /* one thread acts for all workers */
+    _Atomic bool has_lost;  /* an update, for lack of memory */
+    uint64_t backlog_bytes; /* that one worker may queue beyond its pool */
     /* A bit for each worker that holds back keys from the disk, and for each that may still get
      * some. */
     _Atomic uint64_t holding, behind;
@@ -39,6 +41,9 @@ void host_updates_end(struct torc_node *node);
 
 /* The worker's thread, in each poll: passes queued updates on. True if there were some. */
 bool host_updates_deliver(struct torc_node *node, unsigned number);
+
+/* The worker's thread, with `steer`: true while it must take no step. */
+bool host_updates_are_backed_up(const struct torc_node *node, unsigned number);
 
 /* Call these around other callbacks that run inside a poll, for torc_node_in_update. */
 void host_callback_begin(void);
