@@ -193,7 +193,8 @@ int host_scrub_start(struct host_scrub *scrub, struct torc_node *node)
     sigset_t all, before;
     if (node->disk == NULL || disk->scrub_bytes == 0)
         return 0;
-    *scrub = (struct host_scrub){.node = node, .segments = JOURNAL_SEGMENTS_MAX};
+    scrub->node = node;
+    scrub->segments = JOURNAL_SEGMENTS_MAX;
     scrub->segment = calloc(scrub->segments, sizeof *scrub->segment);
     int error = scrub->segment == NULL ? ENOMEM : 0;
     sigfillset(&all);
@@ -216,5 +217,9 @@ void host_scrub_end(struct host_scrub *scrub)
         pthread_join(scrub->thread, NULL);
     free(scrub->data);
     free(scrub->segment);
-    *scrub = (struct host_scrub){0};
+    /* Control runs before this thread and after it, so the fields that it reads are not cleared. */
+    scrub->data = NULL;
+    scrub->segment = NULL;
+    scrub->capacity = 0;
+    scrub->running = scrub->stop = false;
 }
