@@ -307,6 +307,8 @@ static int stream_begin(struct posix *posix, uint32_t number)
     (void)snprintf(name, sizeof name, "disk-%" PRIu32, number);
     const int error = os_thread_start(&stream->thread, NULL, name, stream_thread, stream);
     stream->threaded = error == 0;
+    if (error == 0 && disk_posix_is_raft(number) && posix->config.raft_cores != NULL)
+        (void)pthread_setaffinity_np(stream->thread, sizeof(cpu_set_t), posix->config.raft_cores);
     return error != 0 ? error : upkeep_start_thread(&stream->upkeep);
 }
 

@@ -12,6 +12,7 @@
 #ifndef DISK_POSIX_H
 #define DISK_POSIX_H
 
+#include <sched.h>
 #include <torc/disk.h>
 
 /* Every system call that a test can make fail. X(name) */
@@ -89,8 +90,16 @@ struct disk_posix_config {
      */
     void (*failed)(void *context, const char *what);
     void *failed_context;
+    /* Where Raft's log is synced, so that it need not wait behind the workers' logs. It must stay
+     * valid. NULL: like those, on the processors of the thread that opens the disk. */
+    const cpu_set_t *raft_cores;
     const struct disk_posix_faults *faults; /* NULL: none */
 };
+
+static inline bool disk_posix_is_raft(uint32_t stream)
+{
+    return stream == TORC_DISK_STREAM_RAFT || stream == TORC_DISK_STREAM_COPY;
+}
 
 /* The number of threads and queues, and the one of a stream; UINT32_MAX: none. */
 static inline uint32_t disk_posix_slots(const struct disk_posix_config *config)

@@ -42,6 +42,7 @@ struct uring_stream {
     uint64_t lent_bytes;
     uint64_t under_way; /* a bit for each of `write` */
     uint32_t done_count;
+    const cpu_set_t *cores; /* for the kernel's threads that serve it */
     bool has_owner;
     pthread_t owner; /* the thread that wrote last */
     struct uring_write write[URING_WRITES];
@@ -65,7 +66,7 @@ struct uring {
  * There they would wait behind a polling worker, or preempt it. Each thread that submits has its
  * own pool of them, so each must restrict that pool itself. Before Linux 5.14 this has no effect.
  */
-static void uring_adopt_thread(const struct uring *uring, struct uring_stream *stream)
+static void uring_adopt_thread(struct uring_stream *stream)
 {
     if (stream->has_owner && pthread_equal(stream->owner, pthread_self()))
         return;
@@ -75,7 +76,7 @@ static void uring_adopt_thread(const struct uring *uring, struct uring_stream *s
      */
     if (io_uring_sq_ready(&stream->ring) == 0)
         (void)syscall(SYS_io_uring_enter, stream->ring.ring_fd, 1, 0, 0, NULL, (size_t)0);
-    (void)io_uring_register_iowq_aff(&stream->ring, sizeof uring->cores, &uring->cores);
+    (void)io_uring_register_iowq_aff(&stream->ring, sizeof *stream->cores, stream->cores);
 }
 
 /* The thread of `sqpoll` can have one processor, or all. Unless all are allowed, it gets the last.
@@ -206,7 +207,7 @@ static void uring_write(
         uring_done(stream, request, open ? stream->dead : -EBADF);
         return;
     }
-    uring_adopt_thread(uring, stream);
+    uring_adopt_thread(stream);
     disk_posix_count_batch(uring->files, request);
     const uint32_t slot = (uint32_t)__builtin_ctzll(~stream->under_way);
     stream->under_way |= UINT64_C(1) << slot;
@@ -502,6 +503,10 @@ static int uring_begin(struct uring *uring, const struct disk_posix_config *conf
         return error;
     stream->fd = -1;
     const uint32_t number = disk_posix_stream(uring->slots++, disk_posix_slots(config));
+    /* With `sqpoll`, all streams share one pool of threads. */
+    const bool is_apart =
+        disk_posix_is_raft(number) && config->raft_cores != NULL && !config->sqpoll;
+    stream->cores = is_apart ? config->raft_cores : &uring->cores;
     if (!uring_suffices(&stream->ring, config))
         return -EOPNOTSUPP;
     const int fd = disk_posix_wake_fd(config, number);

@@ -154,6 +154,11 @@ int host_layout_check(const struct torc_node *node, char *error, size_t error_by
 /* data_dir.c: opens the eventfds, and the disk and Raft's storage if there is a data_dir. What
  * the configuration leaves open then follows the cluster that is stored there. */
 int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes);
+/* As disk_open, with the node's driver and processors. It completes `config` with the node's
+ * identity and settings. */
+struct disk_posix_config;
+int host_disk_open(const struct torc_node *node, struct disk_posix_config *config,
+    struct torc_disk **opened, char *why, size_t why_bytes);
 /* Enters the open data directory into engine_config. */
 void host_data_dir_config(struct torc_node *node);
 void host_data_dir_close(struct torc_node *node);

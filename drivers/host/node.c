@@ -227,6 +227,12 @@ static void log_cores(struct torc_node *node)
             "idle: poll needs a core for each of the %u workers, but only %d are available: "
             "workers share cores, which makes calls slow; lower workers, or set idle: adaptive",
             node->workers, CPU_COUNT(&node->cores.workers));
+    if (CPU_EQUAL(&node->cores.control, &node->cores.disk))
+        return;
+    char control[128], disk[128];
+    cpu_list_format(&node->cores.control, control, sizeof control);
+    cpu_list_format(&node->cores.disk, disk, sizeof disk);
+    host_trace(&node->trace, "cores: control on %s, the workers' syncs on %s", control, disk);
 }
 
 /* Moves this thread to the processors for other threads, so that those it starts inherit them. */
@@ -243,7 +249,7 @@ static int take_cores(struct torc_node *node, const cpu_set_t *allowed, char *er
             "\"lscpu\" lists as on-line and that the cpuset of its container or service has",
             node->config.cores);
     if (sched_setaffinity(0, sizeof *allowed, &cores->others) != 0) {
-        cores->others = *allowed;
+        cores->others = cores->control = cores->disk = *allowed;
         (void)sched_setaffinity(0, sizeof *allowed, allowed);
     }
     return 0;
@@ -306,6 +312,8 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
             node_await_port(node->engine);
         cause = os_thread_start(&node->control, NULL, "control", host_control_main, node);
         node->control_running = cause == 0;
+        if (cause == 0)
+            (void)pthread_setaffinity_np(node->control, sizeof(cpu_set_t), &node->cores.control);
     }
     if (cause == 0)
         cause = start_watchers(node);

@@ -71,18 +71,30 @@ static void check_cpus(struct check *check)
     }
 }
 
+/* A worker that sleeps leaves its share to the thread that syncs its log, but one that polls does
+ * not. That thread computes for up to a quarter of a sync, and waits for the disk otherwise. */
+static unsigned cpus_for_syncs(const struct check *check)
+{
+    const unsigned busy = (check->self->workers + 3u) / 4;
+    const unsigned allowed = (unsigned)CPU_COUNT(&check->cores.disk);
+    if (!polls(check) || !host_keeps_logs(check->config))
+        return 0;
+    return busy < allowed ? busy : allowed;
+}
+
 /* Once a control group has used up its limit, the kernel stops all its threads for the rest of a
  * period, which is usually 100 ms. A limit that covers all of the node's processors is never
  * reached. */
 static void check_cpu_limit(struct check *check, uint64_t millicpus)
 {
     const unsigned workers = check->self->workers;
+    const unsigned needed = workers + 1 + cpus_for_syncs(check);
     const double limit = (double)millicpus / 1000;
     cpu_set_t used;
     CPU_OR(&used, &check->cores.workers, &check->cores.others);
     if (millicpus == UINT64_MAX) {
         check_say(check, "cpu_limit", CHECK_SKIPPED, "this process has no CPU limit");
-    } else if (limit >= workers + 1 || limit >= CPU_COUNT(&used)) {
+    } else if (limit >= needed || limit >= CPU_COUNT(&used)) {
         check_say(check, "cpu_limit", CHECK_OK, "%g processors for %u workers", limit, workers);
     } else {
         const bool is_certain = polls(check) && limit <= workers;
@@ -95,7 +107,7 @@ static void check_cpu_limit(struct check *check, uint64_t millicpus)
         check_mend(check,
             "remove the limit (cpu.max, CPUQuota, or the container's), or raise it to %u "
             "processors",
-            workers + 1);
+            needed);
     }
 }
 

@@ -120,6 +120,22 @@ static void choose_others(struct host_cores *plan, const cpu_set_t *allowed, con
     prefer(&plan->others, without(&plan->others, &busy), 2);
 }
 
+/* Control gets the upper half, since the kernel prefers processor 0 for its own work. Nothing is
+ * divided unless the workers are known to run elsewhere. */
+static void divide_others(struct host_cores *plan, const struct host_config *config)
+{
+    const cpu_set_t unshared = without(&plan->others, &plan->workers);
+    const unsigned count = (unsigned)CPU_COUNT(&plan->others);
+    const unsigned needed = config->disk.sqpoll != 0 ? 3 : 2; /* that thread fills a processor */
+    plan->control = plan->disk = plan->others;
+    if (!plan->pinned || !host_keeps_logs(config) || count < needed ||
+        !CPU_EQUAL(&unshared, &plan->others))
+        return;
+    for (unsigned i = count - count / 2; i < count; i++)
+        CPU_CLR(nth(&plan->others, i), &plan->disk);
+    plan->control = without(&plan->others, &plan->disk);
+}
+
 void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     const cpu_set_t *allowed, const char *root)
 {
@@ -142,18 +158,20 @@ void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     }
     if (plan->pinned) {
         choose_others(plan, allowed, root);
+        divide_others(plan, config);
         return;
     }
     plan->workers = *allowed;
     prefer(&plan->workers, balanced, 1);
     prefer(&plan->workers, plan->near, workers + 1);
-    plan->others = plan->workers;
+    plan->others = plan->control = plan->disk = plan->workers;
 }
 
 void host_cores_plan_beside(struct host_cores *plan, const struct host_config *config,
     const cpu_set_t *allowed, const char *root)
 {
-    *plan = (struct host_cores){.workers = *allowed, .others = *allowed, .numa = -1};
+    *plan = (struct host_cores){.workers = *allowed, .numa = -1};
+    plan->others = plan->control = plan->disk = *allowed;
     host_cores_read(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
     if (config->cores[0] != 0)
         plan->pinned = cpu_list_parse(&plan->workers, config->cores);
@@ -165,6 +183,7 @@ void host_cores_plan_beside(struct host_cores *plan, const struct host_config *c
         prefer(&usable, without(&usable, allowed), 1);
     }
     choose_others(plan, CPU_COUNT(&usable) > 0 ? &usable : allowed, root);
+    divide_others(plan, config);
 }
 
 void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set)

@@ -9,6 +9,10 @@
  *
  * The kernel moves no thread to or from an isolated processor. So the other threads stay off the
  * workers' processors and off isolated ones: the control thread must renew the lease in time.
+ *
+ * With logs on disk, each worker keeps a thread busy with syncs. Control would wait behind all of
+ * them, so it gets half of the remaining processors, and they get the other half. Syncs need no
+ * limit there: a worker has one batch in flight, so slower syncs only make the next batch larger.
  */
 #ifndef HOST_MACHINE_CORES_H
 #define HOST_MACHINE_CORES_H
@@ -20,6 +24,7 @@ struct host_cores {
     bool pinned;       /* worker i runs on the i-th of `workers`; otherwise each on any of them */
     cpu_set_t workers; /* never empty */
     cpu_set_t others;  /* for all other threads; never empty */
+    cpu_set_t control, disk; /* two parts of `others`, or both all of it */
     cpu_set_t isolated;
     cpu_set_t near; /* on the card's NUMA node; empty if it has none */
     int numa;       /* the card's NUMA node, or -1 */

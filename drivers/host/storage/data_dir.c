@@ -34,18 +34,38 @@ static void log_disk_error(void *context, const char *what)
     host_trace(context, "disk: %s", what);
 }
 
+int host_disk_open(const struct torc_node *node, struct disk_posix_config *config,
+    struct torc_disk **opened, char *why, size_t why_bytes)
+{
+    const struct host_disk *disk = &node->config.disk;
+    config->cluster = node->config.cluster_id;
+    config->cluster_name = node->config.cluster.name;
+    config->node = (uint32_t)node->config.node;
+    config->level_max = LEVEL_MAX;
+    config->direct = true;
+    config->sqpoll = disk->sqpoll != 0;
+    config->raft_cores = &node->cores.control;
+    /* io_uring spares polling workers every system call but one. But it wakes a sleeping worker for
+     * each step of a write, where a thread wakes it once. With three nodes on two cores, threads
+     * made twice as many puts durable. DISK_DRIVER_AUTO also works without io_uring. */
+    const bool uring = disk->driver == HOST_DISK_URING ||
+                       (disk->driver == HOST_DISK_AUTO && node->config.idle == HOST_IDLE_POLL);
+    /* The driver's threads get the processors of the thread that opens it. */
+    (void)sched_setaffinity(0, sizeof(cpu_set_t), &node->cores.disk);
+    const int result =
+        disk_open(uring ? DISK_DRIVER_AUTO : DISK_DRIVER_POSIX, config, opened, why, why_bytes);
+    (void)sched_setaffinity(0, sizeof(cpu_set_t), &node->cores.others);
+    if (result != 0)
+        *opened = NULL;
+    return result;
+}
+
 static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
 {
     char why[256];
     const struct host_disk *disk = &node->config.disk;
     struct disk_posix_config config = {.path = node->config.data_dir,
-        .cluster = node->config.cluster_id,
-        .cluster_name = node->config.cluster.name,
-        .node = (uint32_t)node->config.node,
-        .level_max = LEVEL_MAX,
         .streams = 1,
-        .direct = true,
-        .sqpoll = disk->sqpoll != 0,
         .spare_bytes = RAFT_STORE_SEGMENT_BYTES, /* also a reserve for a full disk */
         .failed = log_disk_error,
         .failed_context = &node->trace,
@@ -54,17 +74,9 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
         config.streams += node->workers;
         config.spare_bytes = disk->segment_bytes;
     }
-    /* io_uring spares polling workers every system call but one. But it wakes a sleeping worker for
-     * each step of a write, where a thread wakes it once. With three nodes on two cores, threads
-     * made twice as many puts durable. DISK_DRIVER_AUTO also works without io_uring. */
-    const bool uring = disk->driver == HOST_DISK_URING ||
-                       (disk->driver == HOST_DISK_AUTO && node->config.idle == HOST_IDLE_POLL);
-    const int result = disk_open(
-        uring ? DISK_DRIVER_AUTO : DISK_DRIVER_POSIX, &config, &node->disk, why, sizeof why);
-    if (result != 0) {
-        node->disk = NULL;
+    const int result = host_disk_open(node, &config, &node->disk, why, sizeof why);
+    if (result != 0)
         return FAIL_WITH(result, error, error_bytes, "data_dir: %s", why);
-    }
     host_trace(&node->trace, "data_dir: %s, disk driver %s%s%s", node->config.data_dir,
         node->disk->ops->name, why[0] != 0 ? ": " : "", why);
     node->storage = host_storage_create(node->disk);

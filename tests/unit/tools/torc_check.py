@@ -161,6 +161,8 @@ def cpu_limits():
                 "proc/self/status": f"Cpus_allowed_list:\t{cpus}\n"}
     lacks("cpu_limit", "to 3 processors", config(idle="poll"), limit(200000))
     lacks("cpu_limit", "to 3 processors", config(), limit(150000), state="advice")
+    on_disk = "data_dir: /tmp\n" + config(idle="poll").replace("  name: t\n", "  name: t\n  durability: disk\n")
+    same("syncs count too", "to 4 processors" in lines(on_disk, limit(300000))["cpu_limit"]["command"], True)
     lacks("idle_cpus", "workers: 14 ", config(), limit(1600000), state="advice")
     same("none", lines(config(), limit("max"))["cpu_limit"]["state"], "skipped")
     same("never reached", lines(config(), limit(200000, "2-3"))["cpu_limit"]["state"], "ok")

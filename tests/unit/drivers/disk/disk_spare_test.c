@@ -338,9 +338,10 @@ static void *write_as_worker(void *context)
     return NULL;
 }
 
-static void the_kernels_threads_stay_off_a_workers_processor(void **state)
+enum told_by { BY_OPENER, BY_RAFT_CORES };
+
+static void expect_threads_elsewhere(enum told_by told_by)
 {
-    (void)state;
     char path[64];
     struct disk_posix_config config;
     struct files files;
@@ -353,7 +354,10 @@ static void the_kernels_threads_stay_off_a_workers_processor(void **state)
     CPU_XOR(&pinned.opener, &all, &pinned.worker);
     files_folder(path);
     files_config(&config, path);
-    assert_int_equal(sched_setaffinity(0, sizeof all, &pinned.opener), 0);
+    if (told_by == BY_RAFT_CORES)
+        config.raft_cores = &pinned.opener;
+    else
+        assert_int_equal(sched_setaffinity(0, sizeof all, &pinned.opener), 0);
     assert_int_equal(files_open(&files, &config), 0);
     assert_int_equal(sched_setaffinity(0, sizeof all, &all), 0);
     pinned.disk = files.disk;
@@ -367,6 +371,13 @@ static void the_kernels_threads_stay_off_a_workers_processor(void **state)
     assert_int_equal(pinned.strays, 0);
     files_close(&files);
     files_forget(path);
+}
+
+static void the_kernels_threads_stay_off_a_workers_processor(void **state)
+{
+    (void)state;
+    expect_threads_elsewhere(BY_OPENER);
+    expect_threads_elsewhere(BY_RAFT_CORES);
 }
 
 TEST_GROUP(disk_spare)

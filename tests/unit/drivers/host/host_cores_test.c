@@ -134,6 +134,34 @@ static void other_threads_leave_the_lcores_of_a_program(void **state)
     }
 }
 
+static void expect_parts(const char *control, const char *disk)
+{
+    char text[64];
+    cpu_list_format(&plan.control, text, sizeof text);
+    assert_string_equal(text, control);
+    cpu_list_format(&plan.disk, text, sizeof text);
+    assert_string_equal(text, disk);
+}
+
+static void control_and_syncs_get_different_processors(void **state)
+{
+    (void)state;
+    expect(2, "4-7", "4-5", "6-7");
+    expect_parts("6-7", "6-7");
+    config.cluster.durability = RING_DURABILITY_DISK;
+    expect(2, "4-7", "4-5", "6-7");
+    expect_parts("7", "6");
+    expect(1, "4-7", "4", "5-7");
+    expect_parts("7", "5-6");
+    expect(3, "4-7", "4-6", "7");
+    expect_parts("7", "7");
+    expect(4, "4-7", "4-7", "4-7");
+    expect_parts("4-7", "4-7");
+    config.disk.sqpoll = true;
+    expect(2, "4-7", "4-5", "6-7");
+    expect_parts("6-7", "6-7");
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 TEST_GROUP(host_cores)
@@ -144,6 +172,7 @@ TEST_GROUP(host_cores)
         T(sleeping_workers_move_freely_where_the_kernel_moves_them),
         T(too_few_processors_are_shared),
         T(the_setting_decides),
+        T(control_and_syncs_get_different_processors),
         T(other_threads_leave_the_lcores_of_a_program),
     };
     return GROUP_RUN(tests);
