@@ -161,6 +161,12 @@ class Faults(Servers):
             self.skipTest(f"no control group with a CPU limit can be made: {error}")
         self.before_torcd(name, f"echo $$ >{group}/cgroup.procs")
 
+    def test_pauses_beside_syncs(self):
+        sh(f"sed -i 's/^  lease: .*/&\\n  durability: disk\\n  max_lag: auto/' {self.work}/a/torc.yaml")
+        step = self.qualify("pauses", "--seconds", "0.1", servers="aa")["pauses"]
+        self.assertGreater(step["tables"]["Control under a load on disk"][0]["syncs/s"], 0)
+        self.assertIn("max_lag", str(step["charts"]))
+
     def test_cpu_limit(self):
         self.configure("a", "idle: poll")
         self.limit_cpu("a", 2)

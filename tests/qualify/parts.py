@@ -109,7 +109,9 @@ class Verdicts(unittest.TestCase):
 
     def test_pauses(self):
         for pause_ms, pattern in ((2, "PASS"), (3, "SLOW .* 16ms"), (10, "FAIL")):
-            self.expect(pattern, steps_host.judge_pause, "worker 0", pause_ms, 10)
+            self.expect(pattern, steps_host.judge_pause, "worker 0", pause_ms, 10, 0)
+        for pause_ms, pattern in ((0.7, "PASS"), (0.8, "SLOW .*max_lag"), (10, "FAIL")):
+            self.expect(pattern, steps_host.judge_pause, "control", pause_ms, 10, 0.75)
 
     def test_quota_of_the_service(self):
         for quota, pattern in (("", "PASS"), ("infinity", "PASS"), ("1min 4s", "PASS"), ("5s", "PASS"),

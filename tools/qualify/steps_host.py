@@ -125,6 +125,7 @@ def check(bed: Testbed, step: Step) -> None:
     for name, speed in speeds.items():
         judge_speed(step, f"the card of {name}", speed, max(speeds.values()))
     bed.lease_ms = bed.probes[0].port["lease_ns"] / 1e6
+    bed.max_lag_ms = bed.probes[0].port.get("max_lag_ns", 0) / 1e6
     step.conclude("nothing is missing, and all ports have started")
 
 
@@ -138,11 +139,30 @@ def busy_seconds(text: str, own: str) -> dict[str, tuple[str, str, float]]:
     return threads
 
 
-def judge_pause(step: Step, thread: str, pause_ms: float, lease_ms: float) -> None:
+def judge_pause(step: Step, thread: str, pause_ms: float, lease_ms: float, max_lag_ms: float) -> None:
     if pause_ms > lease_ms / 4:
         step.find("FAIL" if pause_ms >= lease_ms else "SLOW",
                   f"{thread} paused for {figure(pause_ms)} ms, and the lease is {figure(lease_ms)} ms",
                   f"Keep other work off the node's processors, or set cluster.lease to {5 * pause_ms + 1:.0f}ms.")
+    elif pause_ms > max_lag_ms > 0:
+        step.find("SLOW", f"{thread} paused for {figure(pause_ms)} ms, and max_lag is {figure(max_lag_ms)} ms",
+                  "Such a pause can leave the node behind. Keep other work off its processors, or raise "
+                  "cluster.max_lag.")
+
+
+def pauses_beside_syncs(bed: Testbed, step: Step) -> dict[str, float]:
+    """Returns control's longest pause on each node that keeps its data on disk, while all its workers sync."""
+    seconds, longest = bed.options.seconds, {}
+    probes = [probe for probe in bed.probes[:len(bed.nodes)]
+              if probe.machine.file.data_dir and probe.port.get("keeps_logs")]
+    limits = {probe: cpu_limits.Stops(probe) for probe in probes}
+    for probe, job in [(probe, probe.send(f"sync {seconds * 1000:.0f}")) for probe in probes]:
+        answer, name = probe.answer(job, seconds), probe.host.name
+        longest[f"control of {name} beside syncs"] = pause_ms = answer["control_ns"] / 1e6
+        step.add_row("Control under a load on disk",
+                     {"server": name, "syncs/s": answer["sent"] / seconds, "longest pause ms": pause_ms,
+                      "stops by a CPU limit": limits[probe].judge(step, "syncing node")})
+    return longest
 
 
 def pauses(bed: Testbed, step: Step) -> None:
@@ -177,7 +197,10 @@ def pauses(bed: Testbed, step: Step) -> None:
                                      "longest pause ms": pause_ms, "stops by a CPU limit": stops, "shared with": names})
         thread, _, pause_ms = max(threads, key=lambda one: one[2])
         longest[f"{thread} of {name}"] = pause_ms
+    longest |= pauses_beside_syncs(bed, step)
     worst = max(longest, key=lambda one: longest[one])
-    judge_pause(step, worst, longest[worst], bed.lease_ms)
-    step.charts.append(Bars("Longest pause of each node", "ms", longest, bed.lease_ms / 4, "a quarter of the lease"))
-    step.conclude(f"the longest pause was {figure(longest[worst])} ms, and the lease is {figure(bed.lease_ms)} ms")
+    judge_pause(step, worst, longest[worst], bed.lease_ms, bed.max_lag_ms)
+    limit = (bed.max_lag_ms, "max_lag") if bed.max_lag_ms else (bed.lease_ms / 4, "a quarter of the lease")
+    step.charts.append(Bars("Longest pause of each node", "ms", longest, *limit))
+    setting = f"max_lag is {figure(bed.max_lag_ms)}" if bed.max_lag_ms else f"the lease is {figure(bed.lease_ms)}"
+    step.conclude(f"the longest pause was {figure(longest[worst])} ms, and {setting} ms")

@@ -83,6 +83,7 @@ class Testbed:
         self.processes: list[Torcd] = []    # all that ever ran, for their logs
         self.secrets: list[str] = []
         self.lease_ms = 0.0
+        self.max_lag_ms = 0.0   # 0: it is off
         self.why_link_stays_up = "you were not asked"   # empty: the step failover may interrupt a link
 
     @property
@@ -143,7 +144,7 @@ class Testbed:
         port, first = self.options.port, self.nodes[0].file
         listed = members([one.host for one in machines], [one.file.workers for one in machines], port)
         cluster = {**first.cluster, "name": self.name, "partitions": "auto", "members": listed, **settings}
-        # A probe opens no directory, so the client needs none.
+        # The client's probe opens no directory, so it needs none.
         return [{**one.file.node, "node": number, "http": f"127.0.0.1:{port}", "cluster": cluster,
                  "data_dir": f"{one.folder}/data"} for number, one in enumerate(machines, 1)]
 

@@ -5,11 +5,10 @@
  * cluster is quiet (rule F8).
  */
 #include "engine/control/leader/leader.h"
+#include "engine/control/leader/max_lag_auto.h"
 
-#define AUTO_PER_LEASE 40u
-#define AUTO_US_MIN    750u
-#define AUTO_TRIPS     4u
-#define LOCAL_TRIP_US  500u /* less is mostly the time that the control threads take to wake */
+#define AUTO_TRIPS    4u
+#define LOCAL_TRIP_US 500u /* less is mostly the time that the control threads take to wake */
 
 /* The same for every leader, also while an operator changes the lease node by node. */
 static uint32_t shortest_lease_us(const struct membership *m)

@@ -4,10 +4,14 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "drivers/net/xdp/xdp.h"
 #include "drivers/os.h"
 #include "engine/base/prng.h"
+#include "engine/control/leader/max_lag_auto.h"
+#include "engine/wire/control.h"
+#include "tools/daemon/probe/syncs.h"
 #include "tools/daemon/probe/traffic.h"
 
 #define PORT_LOOK_NS 500000000u
@@ -80,6 +84,14 @@ static void show_port(struct torc_node *node, json_t *answer)
     json_object_set_new(answer, "counters", counters);
 }
 
+/* As it would be on a local network; 0: it is off. */
+static uint64_t max_lag_us(const struct host_config *config)
+{
+    if (config->cluster.max_lag == WIRE_MAX_LAG_AUTO)
+        return MAX(config->cluster.lease_ns / 1000 / AUTO_PER_LEASE, AUTO_US_MIN);
+    return config->cluster.max_lag > WIRE_MAX_LAG_AUTO ? config->cluster.max_lag : 0;
+}
+
 static void show(struct probe *probe, json_t *answer)
 {
     struct torc_node *node = probe->node;
@@ -97,7 +109,9 @@ static void show(struct probe *probe, json_t *answer)
     }
     json_object_set_new(answer, "workers", workers);
     json_object_set_new(answer, "pinned", json_boolean(node->cores.pinned));
+    json_object_set_new(answer, "keeps_logs", json_boolean(host_keeps_logs(&node->config)));
     set_number(answer, "lease_ns", node->config.cluster.lease_ns);
+    set_number(answer, "max_lag_ns", 1000 * max_lag_us(&node->config));
     set_number(answer, "damaged", probe->damaged);
     show_port(node, answer);
 }
@@ -123,12 +137,12 @@ static void end_job(struct probe *probe, json_t *answer)
     json_object_set_new(answer, "unanswered", json_boolean(probe->is_unanswered));
 }
 
-/* This thread stands in for the control thread, which sleeps between its turns. */
-static void idle(struct probe *probe, uint32_t ms, json_t *answer)
+/* During the job, this thread stands in for the control thread, which sleeps between its turns. */
+static void watch_control(struct probe *probe, struct probe_job job, uint32_t ms, json_t *answer)
 {
-    json_t *workers = json_array();
     uint64_t pause_ns = 0;
-    begin_job(probe, (struct probe_job){.run = probe_idle}, ms);
+    (void)sched_setaffinity(0, sizeof(cpu_set_t), &probe->node->cores.control);
+    begin_job(probe, job, ms);
     for (uint64_t last_ns = host_now_ns(); last_ns < probe->job.until_ns;) {
         os_sleep(PROBE_NAP_NS);
         const uint64_t now_ns = host_now_ns();
@@ -137,10 +151,25 @@ static void idle(struct probe *probe, uint32_t ms, json_t *answer)
         last_ns = now_ns;
     }
     end_job(probe, answer);
+    set_number(answer, "control_ns", pause_ns);
+}
+
+static void idle(struct probe *probe, uint32_t ms, json_t *answer)
+{
+    json_t *workers = json_array();
+    watch_control(probe, (struct probe_job){.run = probe_idle}, ms, answer);
     for (unsigned i = 0; i < probe->node->workers; i++)
         json_array_append_new(workers, json_integer((json_int_t)probe->thread[i].pause_ns));
     json_object_set_new(answer, "workers_ns", workers);
-    set_number(answer, "control_ns", pause_ns);
+}
+
+static const char *load_disk(struct probe *probe, uint32_t ms, json_t *answer)
+{
+    const char *fault = probe_syncs_open(probe);
+    if (fault == NULL)
+        watch_control(probe, (struct probe_job){.run = probe_sync}, ms, answer);
+    const char *later = probe_syncs_close();
+    return fault != NULL ? fault : later;
 }
 
 static void take_round_trips(struct probe *probe, json_t *answer)
@@ -166,14 +195,19 @@ static const char *run_command(struct probe *probe, const char *line, json_t *an
     }
     if (sscanf(line, "idle %9u", &ms) == 1)
         job.run = probe_idle;
+    else if (sscanf(line, "sync %9u", &ms) == 1)
+        job.run = probe_sync;
     else if (sscanf(line, "echo %9u %9u %9u", &id, &job.bytes, &job.count) == 3)
         job.run = probe_echo;
     else if (sscanf(line, "flood %9u %9u %9u %9u", &id, &job.bytes, &job.count, &ms) == 4)
         job.run = probe_flood;
     else
-        return "expected show, idle MS, echo ID BYTES COUNT, flood ID BYTES COUNT MS, or end";
+        return "expected show, idle MS, sync MS, echo ID BYTES COUNT, flood ID BYTES COUNT MS, or "
+               "end";
     if (ms > JOB_MS_MAX || job.count > UINT16_MAX)
         return "MS must be at most 3600000, and COUNT at most 65535";
+    if (job.run == probe_sync)
+        return load_disk(probe, ms, answer);
     if (job.run == probe_idle) {
         idle(probe, ms, answer);
         return NULL;

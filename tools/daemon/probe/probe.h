@@ -8,6 +8,7 @@
  *
  *   show                       the port's settings, and its counters so far
  *   idle MS                    each thread's longest pause during that time
+ *   sync MS                    control's longest pause while all workers sync without a break
  *   echo ID BYTES COUNT        round trips of lone packets to the probe of member ID
  *   flood ID BYTES COUNT MS    sends bursts of COUNT packets to each of that member's workers
  *   end                        closes the port, without an answer
