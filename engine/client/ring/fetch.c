@@ -25,6 +25,7 @@
 #define REPORTED_PIECES    32u
 #define REPORTED_DOUBLINGS 8u
 #define REPORTER_POLLS     2u          /* without news, until others than the reporter are asked */
+#define REPORTER_TURNS     5u          /* from then on, it gets one of so many polls */
 #define TRIES_MAX          4u          /* timeouts of a node that has sent the first piece */
 #define SILENT_SHARE       4u          /* a silent node gets this share of the usual timeout */
 #define STATS_RETRY        50000000u   /* ns */
@@ -268,17 +269,24 @@ static void reported_by(struct client_core *core, uint16_t member)
     restart(core, fetch);
 }
 
+/* Returns a random other member that may have the ring, or that one if none is found. */
+static uint16_t other_than(struct client_core *core, uint16_t member)
+{
+    const uint32_t members = core->ring->members, first = prng_below(&core->prng, members);
+    for (uint32_t i = first; i < first + DRAWS; i++)
+        if (i % members != member && may_have_ring(core, i % members))
+            return (uint16_t)(i % members);
+    return member;
+}
+
 /* A node that is cut off from the leader keeps refusing requests, and never gets the ring that
- * replaces it. So once fetches have brought nothing new, other members are asked, too. */
+ * replaces it. So once fetches have brought nothing new, mostly other members are asked. */
 void client_ring_reported(struct client_core *core, const struct client_request *request)
 {
-    uint16_t member = core->destinations[request->destination].member;
-    if (core->ring_polls >= REPORTER_POLLS) {
-        const uint16_t other = (uint16_t)prng_below(&core->prng, core->ring->members);
-        if (may_have_ring(core, other))
-            member = other;
-    }
-    reported_by(core, member);
+    const uint16_t member = core->destinations[request->destination].member;
+    const bool is_its_turn =
+        core->ring_polls < REPORTER_POLLS || core->ring_polls % REPORTER_TURNS == 0;
+    reported_by(core, is_its_turn ? member : other_than(core, member));
 }
 
 __attribute__((noinline)) void client_ring_seen(struct client_core *core, uint64_t epoch)
