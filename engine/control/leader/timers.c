@@ -18,8 +18,9 @@ void timers_follow_state(struct membership *m, bool buckets_have_changed)
             m, &m->leader.isolated_ns[i], member->state == STATE_UP && state_is_isolated(member));
     }
     holders_follow_state(m);
-    /* Only the leader sees which class a request concerns. */
-    for (uint16_t i = 0; buckets_have_changed && !m->leader.leading && i < RING_CLASSES_MAX; i++)
+    /* Only the leader that has proposed a command knows which class the request concerned. */
+    const bool is_own = m->consensus.inflight != 0;
+    for (uint16_t i = 0; buckets_have_changed && !is_own && i < RING_CLASSES_MAX; i++)
         retire_note_use(m, i);
 }
 
