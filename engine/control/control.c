@@ -127,17 +127,19 @@ static void control_take(struct control *control, const struct mailbox_packet *p
 /* Takes what the workers received for control. True if some may be left. */
 static bool control_receive(struct control *control)
 {
+    /* More packets arrive during a long task, and Raft's must not queue up behind them. */
+    const uint32_t max = CONTROL_PACKETS_A_STEP * (has_many_chains(control->membership) ? 4 : 1);
     bool more = false;
     for (uint32_t w = 0; w < control->shared->workers; w++) {
         struct mailbox *mailbox = &control->shared->worker[w].to_control;
         const struct mailbox_packet *packet;
         uint32_t taken = 0;
-        while (taken < CONTROL_PACKETS_A_STEP && (packet = mailbox_peek(mailbox)) != NULL) {
+        while (taken < max && (packet = mailbox_peek(mailbox)) != NULL) {
             control_take(control, packet);
             mailbox_pop(mailbox, 1);
             taken++;
         }
-        more |= taken == CONTROL_PACKETS_A_STEP;
+        more |= taken == max;
     }
     return more;
 }

@@ -76,7 +76,8 @@ uint64_t lag_waits_step(struct membership *m)
         if (wait->since_ns == 0 || is_new_ring)
             wait->since_ns = now_ns;
         wait->unanswered_ns += wait->is_asked ? ran_ns : 0;
-        wait->is_mute = wait->unanswered_ns >= max_lag_ns;
+        /* With many chains, one step of a healthy control thread can take longer than max_lag. */
+        wait->is_mute = wait->unanswered_ns >= max_lag_ns + ring_cost_ns(m) / 2;
         if (wait->is_asked && !wait->is_mute)
             wake_ns = now_ns + max_lag_ns / LOOKS;
     }

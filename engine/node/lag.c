@@ -117,6 +117,15 @@ static void await_neighbours(struct worker *worker)
     }
 }
 
+#define FEW_CHAINS            256u
+#define BUILDING_NS_PER_CHAIN 500u
+
+/* With many chains, a healthy node needs that long to finish a task, and to build the ring. */
+static uint64_t building_ns(const struct ring *ring)
+{
+    return ring->partitions > FEW_CHAINS ? (uint64_t)ring->partitions * BUILDING_NS_PER_CHAIN : 0;
+}
+
 /* Brings the wait up to date. True if the peer has adopted no ring for max_lag of it. */
 static bool lacks_ring(struct worker *worker, uint32_t number, uint64_t ran_ns)
 {
@@ -130,7 +139,8 @@ static bool lacks_ring(struct worker *worker, uint32_t number, uint64_t ran_ns)
     if (has > wait->had)
         *wait = (struct worker_ring_wait){.epoch = wait->epoch, .had = has, .since_ns = now_ns};
     wait->waited_ns = lesser(wait->waited_ns + ran_ns, now_ns - wait->since_ns);
-    const bool is_late = wait->waited_ns >= worker->ring->max_lag_ns + link->path_ns;
+    const bool is_late =
+        wait->waited_ns >= worker->ring->max_lag_ns + link->path_ns + building_ns(worker->ring);
     worker->links.needs_look |= !is_late;
     return is_late;
 }
