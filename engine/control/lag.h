@@ -100,14 +100,12 @@ struct lag_shares {
     bool has_one_copy;          /* since then */
 };
 
-/* One member. All but the first five fields are in use only with max_lag. */
+/* One member. All but the first three fields are in use only with max_lag. */
 struct lag_row {
-    struct silence lasting;   /* only the leader gets heartbeats */
-    uint32_t disk_ms;         /* that a sync took at its last comparison of disks */
-    uint32_t disk_looks;      /* comparisons in a row at which that was slow */
-    struct back_off relapses; /* lags, isolations and early crashes; it outlasts incarnations */
-    bool is_counted; /* its present lag is among them, so what that leads to is no further one */
-    uint64_t disk_grew_ns; /* when a heartbeat last had a longer sync than the one before */
+    struct silence lasting; /* only the leader gets heartbeats */
+    uint32_t disk_ms;       /* that a sync took at its last comparison of disks */
+    uint32_t disk_looks;    /* comparisons in a row at which that was slow */
+    uint64_t disk_grew_ns;  /* when a heartbeat last had a longer sync than the one before */
 
     struct lag_wait wait;
     struct lag_share share;
@@ -133,6 +131,7 @@ struct lag_row {
     uint64_t left_ns;    /* when it last became one; it stays during the return */
     uint64_t accused_ns; /* the leader's: since when it is accused; 0: it is not */
     uint64_t well_ns;    /* likewise: since when the lagging member keeps up */
+    struct back_off relapses;
     struct lag_patience patience;
     struct lag_standing standing;
 };

@@ -7,10 +7,11 @@
 
 #include "engine/control/leader/leader.h"
 
-#define DISK_LOOKS        4u  /* and not a time, so that a leader that was paused isolates nobody */
-#define PROBATION_LAGS    25u /* times the setting */
-#define INTERRUPTIONS_MAX 24u /* a member then has hours */
-#define NOISE_PROBATIONS  40u /* two members that lag within so many are a sign of noise */
+#define DISK_LOOKS         4u /* and not a time, so that a leader that was paused isolates nobody */
+#define PROBATION_LAGS     25u /* times the setting */
+#define INTERRUPTIONS_MAX  24u /* a member then has hours */
+#define RELAPSE_PROBATIONS 4u  /* a member that has served for so many has recovered */
+#define NOISE_PROBATIONS   40u /* two members that lag within so many are a sign of noise */
 
 void lag_create(struct membership *m, struct arena *arena)
 {
@@ -175,8 +176,6 @@ static void follow_member(struct membership *m, uint16_t slot)
     struct lag_row *row = &m->lag.row[slot];
     if (row->incarnation != member->incarnation)
         *row = (struct lag_row){.lasting = row->lasting,
-            .relapses = row->relapses,
-            .is_counted = row->is_counted,
             .incarnation = member->incarnation,
             .must_know = row->must_know,
             .must_adopt = m->state.epoch,
@@ -193,10 +192,10 @@ static void follow_member(struct membership *m, uint16_t slot)
         return;
     if (!state_is_lagging(member)) {
         row->relapses.ended_ns = row->patience.tried_ns = membership_now(m);
-        row->is_counted = false;
         return;
     }
-    relapses_note_lag(m, slot);
+    back_off_count(m, &row->relapses,
+        RELAPSE_PROBATIONS * lag_probation_ns(m) * back_off_factor(&row->relapses));
     row->patience.interrupted = row->patience.copy;
     if (row->patience.copy != LAG_COPY_NONE && row->patience.interruptions < INTERRUPTIONS_MAX)
         row->patience.interruptions++;

@@ -116,23 +116,6 @@ static void a_member_keeps_its_longer_time_until_a_copy_ends_without_it(void **u
     THEN(pass(AWAY_NS), apply(), interruptions() == 0);
 }
 
-static void isolate_and_take_back(void)
-{
-    relapses_note_isolation(m, C);
-    m->isolation.record[C].returned_ns = membership_now(m);
-}
-
-static void lags_and_isolations_share_one_back_off(void **unused)
-{
-    (void)unused;
-    CASE(hiccup(), hiccup(), isolate_and_take_back(), row[C].relapses.times == 3);
-    THEN(pass(10 * AWAY_NS), hiccup(), row[C].relapses.times == 3);
-    THEN(member[C].incarnation++, apply(), isolate_and_take_back(), row[C].relapses.times == 4);
-    THEN(pass(65 * AWAY_NS), hiccup(), row[C].relapses.times == 1);
-    CASE(hiccup(), pass(AWAY_NS), isolate_and_take_back(), row[C].relapses.times == 1);
-    CASE(hiccup(), mark_lagging(C), apply(), isolate_and_take_back(), row[C].relapses.times == 2);
-}
-
 static void each_lag_counts_once_and_not_in_a_replay(void **unused)
 {
     (void)unused;
@@ -167,7 +150,6 @@ TEST_GROUP(lag_table)
         cmocka_unit_test(a_clock_that_has_just_begun_proves_nothing),
         cmocka_unit_test(lag_is_noise_soon_after_a_false_alarm_about_another),
         cmocka_unit_test(a_member_keeps_its_longer_time_until_a_copy_ends_without_it),
-        cmocka_unit_test(lags_and_isolations_share_one_back_off),
         cmocka_unit_test(each_lag_counts_once_and_not_in_a_replay),
         cmocka_unit_test(only_a_rise_after_a_fall_is_a_relapse),
     };

@@ -10,27 +10,29 @@
 
 #include "engine/control/leader/leader.h"
 
-#define CHOSEN_LOOKS       (ISOLATION_LOOKS / 2) /* the detectors have waited for the other half */
-#define WIDESPREAD_LOOKS   (10 * ISOLATION_LOOKS)
-#define BACK_OFF_DOUBLES   5u
-#define BACK_OFF_FORGETS   64u /* times data_away without a relapse */
-#define RELAPSE_PROBATIONS 4u  /* a member that serves for so many after a lag has recovered */
+#define CHOSEN_LOOKS     (ISOLATION_LOOKS / 2) /* the detectors have waited for the other half */
+#define WIDESPREAD_LOOKS (10 * ISOLATION_LOOKS)
+#define BACK_OFF_DOUBLES 5u
+#define BACK_OFF_FORGETS 64u /* times data_away without a relapse */
 
 /* ---- backing off ---- */
 
-static bool is_forgotten(const struct membership *m, uint64_t ended_ns)
+static unsigned recent_relapses(const struct membership *m, const struct back_off *back_off)
 {
-    return membership_now(m) - ended_ns > BACK_OFF_FORGETS * m->config.data_away_ns;
+    const uint64_t well_ns = membership_now(m) - back_off->ended_ns;
+    return well_ns > BACK_OFF_FORGETS * m->config.data_away_ns ? 0 : back_off->times;
 }
 
-static unsigned one_more(unsigned times)
+void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns)
 {
-    return times + (times <= BACK_OFF_DOUBLES);
+    if (membership_now(m) - back_off->ended_ns > forget_ns)
+        back_off->times = 0;
+    back_off->times += back_off->times <= BACK_OFF_DOUBLES;
 }
 
 void back_off_relapse(const struct membership *m, struct back_off *back_off)
 {
-    back_off->times = one_more(is_forgotten(m, back_off->ended_ns) ? 0 : back_off->times);
+    back_off_count(m, back_off, BACK_OFF_FORGETS * m->config.data_away_ns);
 }
 
 unsigned back_off_factor(const struct back_off *back_off)
@@ -39,64 +41,27 @@ unsigned back_off_factor(const struct back_off *back_off)
     return back_off->times > 1 ? 1u << (back_off->times - 1) : 1;
 }
 
-static bool has_just_returned(const struct membership *m, uint16_t slot)
-{
-    const struct back_off *relapses = &m->lag.row[slot].relapses;
-    return membership_now(m) - relapses->ended_ns <=
-           RELAPSE_PROBATIONS * lag_probation_ns(m) * back_off_factor(relapses);
-}
-
-/* A member has one count for all its faults. After a mere lag it is forgotten within seconds, and
- * after an isolation within minutes. */
-static unsigned recent_relapses(const struct membership *m, uint16_t slot)
-{
-    const uint64_t returned_ns = m->isolation.record[slot].returned_ns;
-    const bool was_isolated = returned_ns != 0 && !is_forgotten(m, returned_ns);
-    return was_isolated || has_just_returned(m, slot) ? m->lag.row[slot].relapses.times : 0;
-}
-
-/* Occasional hiccups in the minutes after an isolation do not add up. */
-void relapses_note_lag(struct membership *m, uint16_t slot)
-{
-    struct lag_row *row = &m->lag.row[slot];
-    const unsigned times = recent_relapses(m, slot);
-    row->is_counted = times == 0 || has_just_returned(m, slot);
-    row->relapses.times = row->is_counted ? one_more(times) : times;
-}
-
-void relapses_note_isolation(struct membership *m, uint16_t slot)
-{
-    struct lag_row *row = &m->lag.row[slot];
-    if (!row->is_counted)
-        row->relapses.times = one_more(recent_relapses(m, slot));
-    row->is_counted = false;
-}
-
 /* A single silent link does not show which end is at fault, so the ends of one that flaps may be
  * isolated in turn. The member therefore goes on from the other end's count, if that is higher. */
 static void count_relapse(struct membership *m, uint16_t slot)
 {
     const struct view_member *seen = &m->isolation.view.member[slot];
-    struct back_off *own = &m->lag.row[slot].relapses;
-    relapses_note_isolation(m, slot);
-    for (uint16_t i = 0; seen->links == 1 && i < m->state.slots; i++)
-        if (slot_set_has(&seen->silent, i))
-            own->times = (uint32_t)later_of(own->times, one_more(recent_relapses(m, i)));
+    struct back_off *own = &m->isolation.record[slot].back_off;
+    for (uint16_t i = 0; seen->links == 1 && i < m->state.slots; i++) {
+        const struct back_off *other = &m->isolation.record[i].back_off;
+        if (slot_set_has(&seen->silent, i) && recent_relapses(m, other) > recent_relapses(m, own))
+            *own = *other;
+    }
+    back_off_relapse(m, own);
 }
 
-/* Until when a member that is healthy again has to stay so before it is taken back. A long back-off
- * may outlast every leader. So a leader that has never seen the member's fault counts the back-off
- * from the isolation, and only the shortest wait from its own first look. */
+/* Until when a member that is healthy again has to stay so before it is taken back. */
 static uint64_t probation_end_ns(const struct membership *m, uint16_t slot)
 {
     const bool restarts = m->state.member[slot].why == COMMAND_WHY_RESTARTS;
     const uint64_t shortest_ns = restarts ? m->config.restart_wait_ns : m->config.data_away_ns;
-    const uint64_t well_ns = m->isolation.record[slot].well_ns,
-                   isolated_ns = m->leader.isolated_ns[slot];
-    const bool is_inherited = isolated_ns < m->leader.since_ns &&
-                              well_ns < m->leader.since_ns + m->config.data_away_ns / 2;
-    const uint64_t backed_off_ns = shortest_ns * back_off_factor(&m->lag.row[slot].relapses);
-    return later_of(well_ns + shortest_ns, (is_inherited ? isolated_ns : well_ns) + backed_off_ns);
+    const struct isolation_record *record = &m->isolation.record[slot];
+    return record->well_ns + shortest_ns * back_off_factor(&record->back_off);
 }
 
 /* ---- how long choices have lasted ---- */
@@ -304,7 +269,7 @@ bool isolated_propose(struct membership *m)
     for (uint16_t i = 0; i < m->state.slots; i++) {
         if (!may_return(m, i) || !propose_isolate(m, i, COMMAND_ISOLATE_OFF))
             continue;
-        m->isolation.record[i].returned_ns = membership_now(m);
+        m->isolation.record[i].back_off.ended_ns = membership_now(m);
         restarts_note_return(m, i);
         m->counters.members_rejoined++;
         return true;

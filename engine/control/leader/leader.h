@@ -624,11 +624,10 @@ void handover_step(struct membership *m);
 
 /* ---- isolated.c ---- */
 
-/* Each counts a relapse in the member's back-off: it has begun to lag; it is isolated, or has
- * crashed early. */
-void relapses_note_lag(struct membership *m, uint16_t slot);
-void relapses_note_isolation(struct membership *m, uint16_t slot);
-/* Counts that something else has happened again. That is forgotten after some minutes. */
+/* Counts that it has happened again. The count begins anew if the last time ended more than
+ * forget_ns ago. */
+void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns);
+/* The same for what is forgotten after some minutes. */
 void back_off_relapse(const struct membership *m, struct back_off *back_off);
 /* By how much the next wait is longer than the first: 1 to 32. */
 unsigned back_off_factor(const struct back_off *back_off);

@@ -13,14 +13,14 @@
 static void life_ended(struct membership *m, uint16_t slot)
 {
     struct member_life *life = &m->isolation.life[slot];
-    const uint64_t returned_ns = m->isolation.record[slot].returned_ns;
+    struct back_off *back_off = &m->isolation.record[slot].back_off;
     const uint64_t wait_ns = m->config.restart_wait_ns;
     const uint64_t served_ns = membership_now(m) - life->served_ns;
     life->up = false;
     /* The leader notices a crash only after a while, so it may have taken back a dead member. That
      * must not spare the next process its wait. */
     if (life->wait == LIFE_WAIT_OVER) {
-        const bool stayed_up = membership_now(m) - returned_ns >= RESTARTS_EARLY * wait_ns;
+        const bool stayed_up = membership_now(m) - back_off->ended_ns >= RESTARTS_EARLY * wait_ns;
         life->wait = stayed_up ? LIFE_WAIT_NONE : LIFE_WAIT_DUE;
     }
     if (life->served_ns == 0)
@@ -28,7 +28,7 @@ static void life_ended(struct membership *m, uint16_t slot)
     life->wait = served_ns < RESTARTS_EARLY * wait_ns ? LIFE_WAIT_DUE : LIFE_WAIT_NONE;
     if (life->wait == LIFE_WAIT_DUE) {
         life->early++;
-        relapses_note_isolation(m, slot);
+        back_off_relapse(m, back_off);
     } else if (served_ns > RESTARTS_FORGETS * wait_ns) {
         life->early = 0;
     }

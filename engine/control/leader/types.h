@@ -315,7 +315,7 @@ struct isolation_record {
     uint64_t adopted;      /* epoch of its ring in the last view */
     uint64_t ring_round;   /* round of reach.c in which that was the newest, or changed */
     uint32_t chosen_looks; /* in a row, at which it was chosen to leave its chains */
-    uint64_t returned_ns;  /* when its last isolation ended; 0: it had none */
+    struct back_off back_off;
 };
 
 /* Whether a member has to stay up for a while before it gets chains. */
