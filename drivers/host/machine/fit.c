@@ -71,7 +71,8 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
  * comes out of the rest of PROGRAM_BYTES, which it lowers by a few MiB, or about 8 with the most
  * partitions. If a structure grows, host_fit_test fails until its bytes are added here.
  */
-static uint64_t growth_since_0_5(const struct node_config *engine, const struct host_shape *shape)
+static uint64_t growth_since_0_5(const struct host_config *config, const struct node_config *engine,
+    const struct host_shape *shape)
 {
     const uint64_t doubts = (17u << 10) + UINT64_C(24) * engine->vnodes_max;
     const uint64_t stamps = UINT64_C(40) * engine->vnodes_max;
@@ -80,7 +81,7 @@ static uint64_t growth_since_0_5(const struct node_config *engine, const struct 
     /* With more partitions than these, the plan's scratch memory has shrunk by as much. */
     const uint64_t places = node_places(engine), few = UINT64_C(16) * engine->members_max;
     const uint64_t reports = (2u << 10) + 18 * (places < few ? places : few);
-    const uint64_t copies = 228 * places;
+    const uint64_t copies = (host_keeps_logs(config) ? 253 : 236) * places;
     return (28u << 10) + reports + copies + UINT64_C(1520) * engine->members_max +
            shape->workers * worker;
 }
@@ -121,7 +122,7 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
                             shape->workers * (THREADS_BYTES + reading) -
                             growth_in_allowances(config, engine, shape) -
-                            growth_since_0_5(engine, shape);
+                            growth_since_0_5(config, engine, shape);
     estimate->store_bytes =
         (uint64_t)shape->workers * engine->membership.kv_blocks * QUOTA_BLOCK_BYTES;
     return estimate->total_bytes;

@@ -78,8 +78,11 @@ static void estimate_with(unsigned members, unsigned workers, const char *partit
     (void)snprintf(
         cluster, sizeof cluster, "partitions: %s, durability: %s", partitions, durability);
     assert_int_equal(estimate_among(members, memory, cluster, workers), 0);
-    /* Beside its block, its driver and page tables, the program must keep enough to run. */
-    const uint64_t program = 24 * MIB + workers * MIB / 8;
+    /* Beside its block, its driver and page tables, the program must keep enough to run. It needs
+     * 16 MiB. The rest pays for what each partition has grown by, so that no store has to shrink.
+     */
+    const uint64_t grown = UINT64_C(256) * engine.places_max;
+    const uint64_t program = (grown < 8 * MIB ? 24 * MIB - grown : 16 * MIB) + workers * MIB / 8;
     assert_in_range(estimate.total_bytes, estimate.bytes + program, total_mib * MIB);
 }
 
