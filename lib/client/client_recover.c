@@ -123,7 +123,7 @@ static int force_election(struct takeover *takeover)
 }
 
 /* For a node that refuses an election, usually since it has a leader. */
-static int copy_table(struct takeover *takeover, uint32_t node)
+static int resume_chains(struct takeover *takeover, uint32_t node)
 {
     struct torc_changed *result = takeover->result;
     const char *status = takeover->text, *why = behind(takeover->text, "\nwhy ");
@@ -175,7 +175,7 @@ static int run_round(struct takeover *takeover)
     if (is_behind(report, "state ", "ready"))
         return force_election(takeover);
     if (is_behind(report, "state ", "refused"))
-        return copy_table(takeover, node);
+        return resume_chains(takeover, node);
     if (is_behind(report, "state ", "elsewhere") &&
         !read_address(behind(report, "\naddress "), &takeover->asked))
         next_seed(takeover);
