@@ -173,13 +173,17 @@ static bool has_sole_survivor(const struct state *state, uint32_t place)
            survivors_among(state, place, state_holders_of(state, place)) == 1;
 }
 
-static void follow_recovery(struct state *state, uint32_t place)
+static void follow_recovery(struct state *state, uint32_t place, struct state_result *result)
 {
     struct state_chain *chain = &state->chain[place];
     if ((chain->flags & STATE_CHAIN_FORCED) == 0)
         return;
-    if (survivors_among(state, place, chain->length) >= state_class_of(state, place)->min_members)
-        chain->flags &= (uint8_t)~STATE_CHAIN_FORCED;
+    if (survivors_among(state, place, chain->length) < state_class_of(state, place)->min_members)
+        return;
+    chain->flags &= (uint8_t)~STATE_CHAIN_FORCED;
+    /* A sole survivor looks at a lower min_members only in a new chain epoch. */
+    if (chain->length == 1)
+        state_touch(state, place, result);
 }
 
 /* N1 */
@@ -233,7 +237,7 @@ void state_follow_holders(struct state *state, struct state_result *result)
             state_holder_strike(state, p, chain->former.slot[0]);
             state_touch(state, p, result);
         }
-        follow_recovery(state, p);
+        follow_recovery(state, p, result);
         if (must_be_read_only(state, p) != state_is_read_only(state, p)) {
             chain->flags ^= STATE_CHAIN_READ_ONLY;
             state_touch(state, p, result);

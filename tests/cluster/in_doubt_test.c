@@ -18,6 +18,7 @@
 #include "tests/harness/hand.h"
 #include "tests/harness/program.h"
 #include "tests/harness/rescue.h"
+#include "tests/harness/upgrade.h"
 
 #define MS         UINT64_C(1000000)
 #define S          (1000 * MS)
@@ -375,9 +376,8 @@ static void a_wrong_cursor_in_a_replica_is_refused(void **unused)
 
 /* ---- after a forced recovery ---- */
 
-static void a_sole_survivor_ends_all_doubt_but_takes_no_write(void **unused)
+static struct rescue *recover_head(void)
 {
-    (void)unused;
     struct rescue *rescue = rescue_create(world, &config, 2);
     leave_transactions();
     world_kill(world, tail);
@@ -389,6 +389,24 @@ static void a_sole_survivor_ends_all_doubt_but_takes_no_write(void **unused)
     find_whole_transactions();
     caller->timeout_ns = 200 * MS;
     assert_int_equal(put(key[0], "3"), TOO_FEW);
+    return rescue;
+}
+
+static void a_sole_survivor_takes_writes_once_min_members_is_1(void **unused)
+{
+    (void)unused;
+    struct rescue *rescue = recover_head();
+    const struct wire_admin request = {.verb = WIRE_VERB_MIN_MEMBERS, .first = 1};
+    assert_int_equal(operator_ask(world, &request).status, OK);
+    caller->timeout_ns = 2 * S;
+    assert_int_equal(put(key[0], "3"), OK);
+    rescue_destroy(rescue);
+}
+
+static void a_sole_survivor_ends_all_doubt_but_takes_no_write(void **unused)
+{
+    (void)unused;
+    struct rescue *rescue = recover_head();
     world_kill(world, head);
     world_start(world, head);
     world_run(world, 2 * S);
@@ -424,6 +442,7 @@ TEST_GROUP(in_doubt)
         TEST(no_increment_builds_on_a_write_in_doubt),
         TEST(a_backup_completes_committed_transactions),
         TEST(a_wrong_cursor_in_a_replica_is_refused),
+        TEST(a_sole_survivor_takes_writes_once_min_members_is_1),
         TEST(a_sole_survivor_ends_all_doubt_but_takes_no_write),
     };
     return GROUP_RUN(tests);

@@ -133,7 +133,8 @@ static void only_the_sole_survivor_of_a_forced_recovery_commits_alone(void **unu
     CASE(state->member[A].disk = 0, mark_down(B), recovers_as("A/B", "A/B"));
     CASE(follow("A+B", STATE_CHAIN_FORCED | STATE_CHAIN_LAGGING), has(STATE_CHAIN_READ_ONLY));
     CASE(recovers_as("a/", "a/"));
-    CASE(recovers_as("AB", "AB") && !has(STATE_CHAIN_FORCED));
+    CASE(recovers_as("AB", "AB") && !has(STATE_CHAIN_FORCED) && chain->epoch <= state->epoch);
+    CASE(class->min_members = 1, recovers_as("A", "A") && chain->epoch > state->epoch);
     CASE(lose(B), recovers_as("AB", "AB") && has(STATE_CHAIN_FORCED));
 }
 
