@@ -80,6 +80,11 @@ static void take_time(struct membership *m, uint32_t sender, const struct wire_g
         return;
     const uint64_t round_trip_ns = age_ns > time->held_ns ? age_ns - time->held_ns : 0;
     cluster_clock_sample(&m->clocks.own, time->time_ns, time->time_ns + round_trip_ns);
+    /* After a gap of a whole round, the leader may have settled the time anew without our knowing.
+     */
+    if (time->time_ns - m->clocks.sample_ns >= CLOCK_ROUND_HEARTBEATS * m->config.heartbeat_ns)
+        m->clocks.term = 0;
+    m->clocks.sample_ns = time->time_ns;
     /* A new leader goes on from the time as it has heard it, which is late by the network's delay.
      * A member that kept the former leader's time would end keys early by that much. A sample that
      * was under way for long would set it back too far, so it waits for a better one. */

@@ -24,8 +24,12 @@ struct member_clock {
     int64_t time_ns;   /* its cluster time minus this host's clock, or CLOCK_NONE */
     int64_t day_offset_ns; /* its time of day minus the cluster time */
     int64_t ahead_ms;      /* its time of day minus the median, in its last complete round */
+    int64_t late_ns;       /* how far the network's delay put its vote behind, in that round */
     bool sure;             /* of its cluster time */
 };
+
+/* A round of votes takes at least so many heartbeats. */
+#define CLOCK_ROUND_HEARTBEATS 4u
 
 /* By which members a leader has settled the cluster time. */
 enum clock_source {
@@ -38,6 +42,7 @@ struct clocks {
     struct cluster_clock own;
     uint64_t granted_serial; /* of the newest GRANT */
     uint64_t term;           /* of the leader whose time `own` follows; 0: none */
+    uint64_t sample_ns;      /* the cluster time in the last GRANT that had one */
 
     /* the leader */
     struct member_clock *member; /* [members_max] by slot */

@@ -51,28 +51,44 @@ static void no_member_stays_ahead_of_a_new_leader(void **state)
     world_destroy(world);
 }
 
-/* After a pause, the leader takes the time from the members' votes, which are late. */
-static void no_member_stays_ahead_of_a_leader_that_paused(void **state)
+/* After a pause, the leader takes the time from the members' votes, which are late. Returns how far
+ * that sets the time back. One member hears nothing from the leader for `deaf_ns`. */
+static uint64_t pause_leader(uint64_t delay_ns, uint64_t deaf_ns)
 {
-    (void)state;
     struct world *world = world_create(&(struct world_config){.seed = 1,
         .nodes = 3,
         .partitions = 1,
-        .delay_ns = 15 * MS,
-        .heartbeat_ns = 60 * MS,
-        .lease_ns = 1000 * MS});
+        .delay_ns = delay_ns,
+        .heartbeat_ns = 30 * MS,
+        .lease_ns = 2000 * MS});
+    world_run(world, 10000 * MS);
     durable_whole(world);
-    world_run(world, 2000 * MS);
     const unsigned leader = world_leader(world);
     const uint64_t before_ns = time_minus_clock(world, leader);
     world_pause(world, leader, 200 * MS);
+    world_cut(world, leader, leader % 3 + 1, true);
+    world_run(world, deaf_ns);
+    world_heal(world);
     world_run(world, 1000 * MS);
     assert_int_equal(world_leader(world), leader);
     const uint64_t after_ns = time_minus_clock(world, leader);
-    assert_in_range(before_ns - after_ns, 20 * MS, 31 * MS);
     for (unsigned id = 1; id <= 3; id++)
-        assert_in_range(time_minus_clock(world, id), after_ns - 16 * MS, after_ns + MS);
+        assert_in_range(time_minus_clock(world, id), after_ns - delay_ns - MS, after_ns + MS);
     world_destroy(world);
+    return before_ns - after_ns;
+}
+
+static void the_usual_delay_does_not_set_the_time_back(void **state)
+{
+    (void)state;
+    assert_int_equal(pause_leader(15 * MS, 0), 0);
+}
+
+static void no_member_stays_ahead_of_a_leader_that_paused(void **state)
+{
+    (void)state;
+    assert_in_range(pause_leader(45 * MS, 0), 20 * MS, 91 * MS);
+    assert_in_range(pause_leader(45 * MS, 600 * MS), 20 * MS, 91 * MS);
 }
 
 TEST_GROUP(time_of_former_leader)
@@ -80,6 +96,7 @@ TEST_GROUP(time_of_former_leader)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_member_stays_ahead_of_a_new_leader),
         cmocka_unit_test(no_member_stays_ahead_of_a_leader_that_paused),
+        cmocka_unit_test(the_usual_delay_does_not_set_the_time_back),
     };
     return GROUP_RUN(tests);
 }

@@ -15,7 +15,6 @@
 #include "engine/control/leader/leader.h"
 
 #define MS_NS            INT64_C(1000000)
-#define ROUND_HEARTBEATS 4u
 #define ROUND_SETTLED_NS (100 * MS_NS)  /* at least; a round is long with many members */
 #define RESUME_WAIT_NS   (3000 * MS_NS) /* for a majority of clocks that agree */
 #define AGREE_NS         ((int64_t)CLUSTER_TIME_SURE_NS) /* clocks this close to each other agree */
@@ -163,6 +162,28 @@ static int64_t vote_median(const int64_t *vote, uint32_t count)
 
 /* ---- the cluster time ---- */
 
+/* While the leader defines the time, a vote is behind it only by the network's delay. More than two
+ * heartbeats are not noted, since that much could hide a jump of the leader's clock. */
+static void note_delays(struct membership *m)
+{
+    const int64_t own_ns = (int64_t)m->clocks.own.likely_ns - (int64_t)host_ns(m);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        struct member_clock *clock = clock_heard(m, i);
+        if (clock == NULL || !clock->sure || clock->time_ns == CLOCK_NONE)
+            continue;
+        const uint64_t late_ns = (uint64_t)higher(own_ns - clock->time_ns, 0);
+        clock->late_ns = (int64_t)earlier(late_ns, 2 * m->config.heartbeat_ns);
+    }
+}
+
+/* A member that is no further behind than its delay explains votes for the leader's own time. */
+static int64_t vote_of(const struct membership *m, const struct member_clock *clock)
+{
+    const int64_t own_ns = (int64_t)m->clocks.own.likely_ns;
+    const int64_t its_ns = clock->time_ns + (int64_t)host_ns(m);
+    return its_ns > own_ns - clock->late_ns - DELAY_NS ? higher(its_ns, own_ns) : its_ns;
+}
+
 /* Collects the cluster times of the members that are sure of it. Returns their number. */
 static uint32_t votes_of_sure_members(struct membership *m)
 {
@@ -173,7 +194,7 @@ static uint32_t votes_of_sure_members(struct membership *m)
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct member_clock *clock = clock_heard(m, i);
         if (clock != NULL && clock->sure && i != own_slot(m))
-            m->clocks.vote[count++] = clock->time_ns + (int64_t)host_ns(m);
+            m->clocks.vote[count++] = vote_of(m, clock);
     }
     return count;
 }
@@ -190,7 +211,7 @@ static uint32_t votes_of_all_members(struct membership *m)
             continue;
         const bool has_time = clock->time_ns != CLOCK_NONE;
         m->clocks.vote[count++] =
-            (has_time ? clock->time_ns : clock->day_ns - offset_ns) + (int64_t)host_ns(m);
+            has_time ? vote_of(m, clock) : clock->day_ns - offset_ns + (int64_t)host_ns(m);
     }
     return count;
 }
@@ -297,14 +318,16 @@ void clock_vote_step(struct membership *m)
 {
     struct clocks *clocks = &m->clocks;
     const uint64_t now_ns = membership_now(m), lasted_ns = now_ns - clocks->round_ns;
-    if (lasted_ns < ROUND_HEARTBEATS * m->config.heartbeat_ns || now_ns < clocks->look_ns)
+    if (lasted_ns < CLOCK_ROUND_HEARTBEATS * m->config.heartbeat_ns || now_ns < clocks->look_ns)
         return;
     clocks->look_ns = now_ns + m->config.heartbeat_ns / 2;
     if (!clocks->settled && m->state.claimed) {
         settle(m);
     } else if (lasted_ns >= ROUND_SETTLED_NS) { /* before the claim, its members are not known */
-        if (clocks->settled)
+        if (clocks->settled) {
+            note_delays(m);
             count_days(m);
+        }
         round_begin(m);
     }
 }
