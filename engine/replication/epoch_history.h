@@ -28,6 +28,12 @@ void history_cut(struct epoch_history *history, uint64_t last);
 /* Returns the epoch of the entry with that number; 0: not known. */
 uint64_t history_epoch(const struct epoch_history *history, uint64_t number);
 
+/* True if the entry with that number is older than all epochs that a full history still has. */
+static inline bool history_has_forgotten(const struct epoch_history *history, uint64_t number)
+{
+    return history->count == WIRE_HISTORY_MAX && number < history->start[0].first;
+}
+
 /* Returns the newest epoch; 0: there is none. */
 static inline uint64_t history_newest(const struct epoch_history *history)
 {

@@ -80,6 +80,9 @@ bool vnode_raise_taken(
 
 /* ---- operations/raise.c ---- */
 
+/* True if no chain has lost an entry since one with that version was committed. */
+bool vnode_no_loss_since(const struct vnode_set *set, uint64_t version);
+
 /* Sets or clears CHAIN_REFUSES_UNRAISED. Call when the chain has a new epoch. */
 void vnode_raise_check(struct vnode_set *set, uint32_t vnode);
 /* Call while that is set. A head appends the entry, unless it has or cannot. */

@@ -105,6 +105,28 @@ static void who_was_away_for_long_gets_what_changed(void **state)
     world_destroy(world);
 }
 
+static void who_missed_many_chain_epochs_gets_what_changed(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = with_keys(21, &hand);
+    world_kill(world, 2);
+    world_run(world, 100 * MS);
+    for (unsigned i = 0; i <= WIRE_HISTORY_MAX; i++) { /* each setting renews the chain epochs */
+        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_MAX_LAG, .first = 2000 + i});
+        world_run(world, 20 * MS);
+        durable_put(&hand, 0, i, 0);
+    }
+    const struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    assert_int_equal(history_epoch(&set->chains.cold[vnode_find(set, 0, 0)].history, KEYS), 0);
+    change_some(&hand, 1);
+    world_start(world, 2);
+    durable_whole(world);
+    assert_int_equal(WORLD_COUNTER(world, 2, joins_by_delta), 1);
+    check_alike(world);
+    world_destroy(world);
+}
+
 /* The next crash is a little later, until the member had joined before it. */
 static void a_crash_at_any_moment_leaves_something_true(void **state)
 {
@@ -390,6 +412,7 @@ TEST_GROUP(delta)
         cmocka_unit_test(a_second_delta_follows_one_that_broke_off),
         cmocka_unit_test(the_source_may_change_while_a_delta_waits_for_the_disk),
         cmocka_unit_test(a_damaged_delta_makes_the_log_suspect),
+        cmocka_unit_test(who_missed_many_chain_epochs_gets_what_changed),
     };
     return GROUP_RUN(tests);
 }

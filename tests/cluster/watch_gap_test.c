@@ -6,6 +6,7 @@
 
 #include "engine/ring/image.h"
 #include "engine/wire/eras.h"
+#include "tests/harness/tamper.h"
 
 /* ---- gaps ---- */
 
@@ -187,6 +188,42 @@ static void the_loss_of_another_bucket_is_no_gap(void **state)
     finish();
 }
 
+/* Writes in more chain epochs than an epoch history holds. Each setting renews the epochs. */
+static void write_in_many_epochs(void)
+{
+    for (unsigned i = 0; i <= WIRE_HISTORY_MAX; i++) {
+        const struct wire_admin set = {.verb = WIRE_VERB_MAX_LAG, .first = 20000 + i};
+        assert_int_equal(operator_ask(scene.world, &set).status, TORC_STATUS_OK);
+        world_run(scene.world, 20 * MS);
+        write_some(1);
+    }
+    const struct replica head = tamper_replica(scene.world, divide_member(scene.world, 0, 0), 0);
+    assert_true(history_has_forgotten(&head.set->chains.cold[head.vnode].history, 5));
+}
+
+static void forgotten_epochs_are_no_gap(void **state)
+{
+    (void)state;
+    struct follower *follower = start((struct world_config){0}, "k", PREFIX);
+    write_some(3);
+    has_all();
+    follower_stop(follower);
+    write_in_many_epochs();
+    follower_resume(follower);
+    has_all();
+    finish();
+}
+
+/* The members can no longer tell whether the loss concerned the entries that the watch has seen. */
+static void forgotten_epochs_before_a_loss_are_a_gap(void **state)
+{
+    (void)state;
+    stop_and_begin_era(0);
+    write_in_many_epochs();
+    resumes_with_gap();
+    finish();
+}
+
 static void a_cursor_of_an_earlier_cluster_is_a_gap(void **state)
 {
     (void)state;
@@ -296,6 +333,8 @@ TEST_GROUP(watch_gap)
         cmocka_unit_test(an_account_gets_only_its_own_events),
         cmocka_unit_test(feeds_and_watches_need_the_upgrade),
         cmocka_unit_test(a_cursor_fits_only_its_own_watch),
+        cmocka_unit_test(forgotten_epochs_are_no_gap),
+        cmocka_unit_test(forgotten_epochs_before_a_loss_are_a_gap),
     };
     return GROUP_RUN(tests);
 }

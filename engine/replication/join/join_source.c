@@ -251,8 +251,9 @@ static uint64_t ahead_of(const struct wire_join_ask *ask)
 
 /*
  * True if the joiner may keep its state, and gets only what changed since. The last entry that it
- * applied must have the same epoch in both histories: then all earlier entries are equal, too. And
- * the service must know what changed.
+ * applied must have the same epoch in both histories: then all earlier entries are equal, too. If
+ * this history has forgotten that entry, it is enough that nothing was lost since. And the service
+ * must know what changed.
  */
 static bool join_builds_on(
     const struct vnode_set *set, const struct vnode_frozen *frozen, const struct wire_join_ask *ask)
@@ -264,7 +265,11 @@ static bool join_builds_on(
         !history_take(&history, start, ask->marks, ask->last))
         return false;
     const uint64_t epoch = history_epoch(&history, ask->applied);
-    if (epoch == 0 || epoch != history_epoch(&frozen->history, ask->applied))
+    const bool is_ours = history_has_forgotten(&frozen->history, ask->applied)
+                             ? epoch < frozen->history.start[0].epoch &&
+                                   vnode_no_loss_since(set, ask->applied + ahead_of(ask))
+                             : epoch == history_epoch(&frozen->history, ask->applied);
+    if (epoch == 0 || !is_ours)
         return false;
     /* If versions were raised after the joiner's state, only the joiner knows its version. */
     uint64_t ahead = frozen->ahead;

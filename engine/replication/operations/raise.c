@@ -21,6 +21,14 @@ static uint16_t ring_revision(const struct vnode_set *set, uint32_t vnode)
     return has_class ? vnode_class(set, vnode)->revision : 0;
 }
 
+/* From level 3 on, each loss begins a new era above all versions so far (V2), while eras last. */
+bool vnode_no_loss_since(const struct vnode_set *set, uint64_t version)
+{
+    const struct ring *ring = set->ring;
+    return ring != NULL && ring->level >= LEVEL_0_3 && ring->era < WIRE_ERA_MAX &&
+           version >= ring->era * WIRE_ERA_VERSIONS;
+}
+
 void vnode_raise_check(struct vnode_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chains.chain[vnode];

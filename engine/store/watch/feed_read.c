@@ -114,9 +114,10 @@ static bool is_of_lost_entry(
         return false;
     if (seen < skip->version && seen - ahead >= skip->number)
         return true;
+    if (history_has_forgotten(history, seen - ahead))
+        return !vnode_no_loss_since(set, seen);
     /* If versions were skipped since, this is an earlier entry, whose epoch is no higher. */
-    const uint64_t epoch = history_epoch(history, seen - ahead);
-    return epoch > position->epoch || (epoch == 0 && history->count == WIRE_HISTORY_MAX);
+    return history_epoch(history, seen - ahead) > position->epoch;
 }
 
 /* B7: a chain that has continued from a stale copy lacks the events that followed that copy,

@@ -202,8 +202,7 @@ void scenes_play(struct run *run)
 
 void scenes_resume_watches(struct run *run)
 {
-    if (run->watching == NULL || !run->result.passed ||
-        !plan_shows(&run->plan, KNOWN_forgotten_epochs))
+    if (run->watching == NULL || !run->result.passed)
         return;
     watching_suspend(run->watching);
     crew_resume(run->crew);
