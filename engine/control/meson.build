@@ -8,6 +8,7 @@ engine_sources += files('leader/retire.c')
 engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes.c',
   'leader/clock_vote.c', 'leader/copies.c', 'leader/digests.c',
   'leader/digests_member.c', 'leader/divide.c',
+  'leader/disputes.c',
   'leader/isolated.c', 'leader/joiners.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/order.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
   'leader/racks.c', 'leader/restarts.c', 'leader/copy_table.c', 'leader/services.c',

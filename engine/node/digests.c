@@ -14,7 +14,12 @@ void worker_digests(struct worker *worker)
         vnode_digest_differs(&worker->vnodes, differs);
     if (mark != digest->marked)
         vnode_digest_mark(&worker->vnodes, mark);
-    if (shared->comparison == digest->comparison && shared->what == digest->what)
+    if (digest->comparison == 0)
+        return;
+    if (!digest->votes && __atomic_load_n(&shared->equal, __ATOMIC_RELAXED) == digest->comparison)
+        vnode_digest_equal(&worker->vnodes);
+    if (shared->comparison == digest->comparison && shared->what == digest->what &&
+        shared->votes == digest->votes)
         return;
     __atomic_store_n(&shared->serial, shared->serial + 1, __ATOMIC_RELAXED);
     __atomic_store_n(&shared->comparison, digest->comparison, __ATOMIC_RELEASE);
@@ -22,5 +27,6 @@ void worker_digests(struct worker *worker)
     __atomic_store_n(&shared->number, digest->number, __ATOMIC_RELEASE);
     __atomic_store_n(&shared->sum, digest->sum, __ATOMIC_RELEASE);
     __atomic_store_n(&shared->keys, digest->keys, __ATOMIC_RELEASE);
+    __atomic_store_n(&shared->votes, digest->votes, __ATOMIC_RELEASE);
     __atomic_store_n(&shared->serial, shared->serial + 1, __ATOMIC_RELEASE);
 }

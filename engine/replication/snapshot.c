@@ -93,6 +93,7 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
         return 0;
     case WIRE_SNAPSHOT_SERVICE:
         number = vnode_service_number(set, vnode, number);
+        set->vnode[vnode].is_copy = true;
         machine_notify(set, vnode, MACHINE_REPLACED, number);
         ledger_bound_restore(set, vnode);
         result = ops->restore(set->service, vnode, number, records, bytes);

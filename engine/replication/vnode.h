@@ -64,6 +64,7 @@ struct vnode {
     bool empty;             /* nothing was ever applied or restored since it was cleared */
     bool durable;           /* its class has durability disk */
     bool differs;           /* its state differs from that of the other replicas: digest.c */
+    bool is_copy;           /* its state came from a snapshot, and was not found equal since */
     bool refused_full;      /* as tail, it answered FULL since its last report */
     bool wants_headroom;    /* its state machine has asked for that: headroom.h */
     bool halved;            /* it lacks keys that its ring still sends here: divide.c */
@@ -207,6 +208,7 @@ struct vnode_digest {
     struct vnode_frozen *frozen; /* NULL: the sum is of the present state */
     uint32_t vnode;              /* VNODE_NONE: the state of this digest is gone */
     uint16_t what;               /* enum wire_digest_what, of answers */
+    bool votes;                  /* the replica is no copy */
 };
 
 /* A read that waits. */
@@ -583,6 +585,8 @@ void vnode_digest_mark(struct vnode_set *set, uint64_t comparison);
 
 /* Notes that this comparison found the replica to differ from the others. */
 void vnode_digest_differs(struct vnode_set *set, uint64_t comparison);
+/* The comparison of the newest digest has found all replicas equal. */
+void vnode_digest_equal(struct vnode_set *set);
 
 /* True if the vnode differs, and is ready to be taken out of its chain. */
 bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode);

@@ -252,6 +252,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
         /* a log's first entry may be a CLOCK, which reads it */
         set->chains.chain[vnode].time_ms = 0;
         machine_notify(set, vnode, MACHINE_REPLACED, 0);
+        set->vnode[vnode].is_copy = false;
         set->vnode[vnode].empty = true;
     }
     return true;

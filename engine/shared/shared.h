@@ -174,10 +174,11 @@ static inline bool shared_copy_read(const struct shared_copy *shared, struct sta
 struct shared_digest {
     uint64_t mark;    /* written by control: the head here is to append this comparison's entry */
     uint64_t differs; /* likewise: this comparison found that the replica differs */
+    uint64_t equal;   /* likewise: this comparison found all replicas equal */
     uint64_t serial;  /* odd while the worker writes */
     uint64_t comparison;
     uint64_t what; /* enum wire_digest_what, of answers */
-    uint64_t number, sum, keys;
+    uint64_t number, sum, keys, votes;
 };
 
 /* Values of `silent`: 0 if the worker has no traffic with a member, SHARED_ANSWERS if the member

@@ -238,6 +238,10 @@ enum wire_digest_what {
     WIRE_DIGEST_SUM = 5,
     WIRE_DIGEST_GAVE_WAY = 6, /* to a snapshot, a scan or a change of the chain: there is no sum */
     WIRE_DIGEST_UNABLE = 7,   /* the service computes no digests */
+    /* from level 6 on */
+    WIRE_DIGEST_EQUAL = 8,     /* from the leader: all sums were equal; else as ASK */
+    WIRE_DIGEST_DISPUTED = 9,  /* from a former leader: partition `number` had no majority */
+    WIRE_DIGEST_COMPARED = 10, /* its answer, once the leader has an outcome of its own */
     WIRE_DIGEST_WHATS
 };
 struct WIRE_PACKED wire_digest {
@@ -248,7 +252,8 @@ struct WIRE_PACKED wire_digest {
     uint64_t keys;       /* in that state, for people */
     uint16_t worker;     /* that has the replica */
     uint16_t what;       /* enum wire_digest_what */
-    uint32_t reserved;
+    uint16_t votes;      /* in answers at level 6: 1 if the replica is no copy of another one */
+    uint16_t reserved;
 };
 static_assert(sizeof(struct wire_digest) == 56, "digest");
 #define WIRE_DIGEST_PLACE(comparison) ((uint32_t)(uint16_t)(comparison))

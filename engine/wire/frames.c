@@ -249,7 +249,7 @@ static enum wire_drop check_report(const struct wire_frame *frame)
 static enum wire_drop check_digest(const struct wire_frame *frame)
 {
     const struct wire_digest *digest = (const struct wire_digest *)frame;
-    if (digest->reserved != 0)
+    if (digest->reserved != 0 || digest->votes > 1)
         return WIRE_DROP_bad_flags;
     return digest->comparison != 0 && digest->what != 0 && digest->what < WIRE_DIGEST_WHATS &&
                    digest->worker < TORC_WORKERS_MAX

@@ -349,6 +349,52 @@ static void a_copy_of_a_wrong_replica_makes_no_majority(void **state)
     world_destroy(scene.world);
 }
 
+static void elect_another(struct scene *scene)
+{
+    const unsigned next = world_leader(scene->world) % 3 + 1;
+    operate(scene, WIRE_VERB_TRANSFER, next);
+    world_run(scene->world, 100 * MS);
+    assert_int_equal(world_leader(scene->world), next);
+}
+
+static void a_majority_counts_after_a_lag_and_an_election(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.max_lag_ns = WORLD_MAX_LAG_AUTO});
+    damage(&scene, 0);
+    compare(&scene, 0, DIGEST_REPAIRED);
+    const unsigned copy = scene.victim;
+    world_run(scene.world, 500 * MS);
+    compare(&scene, 0, DIGEST_EQUAL);
+    assert_true(world_accuse(scene.world, world_leader(scene.world) % 3 + 1));
+    world_run(scene.world, 1000 * MS);
+    elect_another(&scene);
+    damage(&scene, tamper_member(scene.world, 0, 0) == copy ? 1 : 0);
+    compare(&scene, 0, DIGEST_REPAIRED); /* by the vote of the former copy */
+    check_repaired(&scene);
+    world_destroy(scene.world);
+}
+
+static void an_election_does_not_hide_that_replicas_differ(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.replicas = 2});
+    damage(&scene, 1);
+    compare(&scene, 0, DIGEST_UNDECIDED);
+    for (unsigned i = 0; i < 4; i++) {
+        elect_another(&scene);
+        world_run(scene.world, 1000 * MS);
+        assert_true(status_has(&scene, "\ndigests.no_majority 1\n"));
+    }
+    compare(&scene, tamper_member(scene.world, 0, 0), DIGEST_REPAIRED);
+    elect_another(&scene);
+    const uint64_t compared = leader_digests(scene.world)->compared;
+    world_run(scene.world, 1000 * MS);
+    assert_int_equal(leader_digests(scene.world)->compared, compared);
+    assert_true(status_has(&scene, "\ndigests.no_majority 0\n"));
+    world_destroy(scene.world);
+}
+
 /* min_members lets only one of the two leave at first. */
 static void of_two_replicas_that_differ_the_tail_leaves_first(void **state)
 {
@@ -474,6 +520,8 @@ TEST_GROUP(digest)
         cmocka_unit_test(a_service_that_is_not_deterministic_is_found),
         cmocka_unit_test(a_service_without_frozen_digests_is_compared_while_nobody_writes),
         cmocka_unit_test(a_round_that_outlasts_its_interval_is_reported),
+        cmocka_unit_test(a_majority_counts_after_a_lag_and_an_election),
+        cmocka_unit_test(an_election_does_not_hide_that_replicas_differ),
     };
     return GROUP_RUN(tests);
 }

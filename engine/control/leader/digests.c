@@ -7,6 +7,7 @@
  *     | MARK to the head --------->  | the head appends an entry; each member computes the digest
  *     | ASK, repeated ------------>  | of its state as of this entry
  *     | <------------ WORKING, SUM   |
+ *     | EQUAL to new copies ------>  | if all agree: these replicas have a vote from now on
  *     | DIFFERS to the minority -->  | the member records that on its disk
  *     | <-------- REPORT: DIFFERS    | repeated to whoever leads, until it has left the chain
  *
@@ -40,17 +41,20 @@ void digests_create(struct membership *m, struct arena *arena, uint32_t places)
 void digests_begin(struct membership *m)
 {
     struct digests *digests = &m->digests;
+    disputes_keep(m);
     memset(digests->chain, 0, sizeof *digests->chain * m->state.places);
     memset(digests->summing, 0, sizeof *digests->summing * m->config.members_max);
     memset(digests->answered, 0, sizeof digests->answered);
-    digests->count = digests->asked = digests->findings = digests->tick_places = 0;
+    digests->count = digests->asked = digests->tick_places = 0;
     digests->look_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < digests->findings; i++)
+        if (digests_make_due(m, digests->finding[i].place))
+            digests->chain[digests->finding[i].place].outcome = DIGEST_UNDECIDED;
 }
 
 /* ---- which chains are due ---- */
 
-/* False if the chain's class has one replica, so that there is nothing to compare. */
-static bool make_due(struct membership *m, uint32_t place)
+bool digests_make_due(struct membership *m, uint32_t place)
 {
     if (state_class_of(&m->state, place)->replicas < 2)
         return false;
@@ -73,7 +77,7 @@ static void follow_schedule(struct membership *m)
         for (uint64_t i = 0; i < passed; i++) {
             const uint32_t place = (uint32_t)((tick - i) % places);
             if (digests->chain[place].tries == 0)
-                (void)make_due(m, place);
+                (void)digests_make_due(m, place);
             else if (digests->chain[place].request == DIGEST_UNASKED &&
                      digests->chain[place].tries == DIGEST_TRIES)
                 digests->overdue_ns = membership_now(m);
@@ -93,7 +97,7 @@ static uint32_t ask_for_chains(struct membership *m, uint32_t first, const struc
         memset(m->digests.answered, 0, sizeof m->digests.answered);
     for (uint32_t p = first; p < state->places && state_name_of(state, p) <= admin->last; p++) {
         struct digest_chain *chain = &m->digests.chain[p];
-        if ((admin->id != 0 && state_position(state, p, trusted) < 0) || !make_due(m, p))
+        if ((admin->id != 0 && state_position(state, p, trusted) < 0) || !digests_make_due(m, p))
             continue;
         m->digests.asked += chain->request == DIGEST_UNASKED;
         chain->request = DIGEST_ASKED;
@@ -354,6 +358,8 @@ static void comparison_ask(struct membership *m, struct digest_comparison *compa
             continue;
         if (comparison->phase == DIGEST_VERDICT)
             request.what = WIRE_DIGEST_DIFFERS;
+        else if (comparison->phase == DIGEST_CONFIRMS)
+            request.what = WIRE_DIGEST_EQUAL;
         if (member->id == own_id(m))
             digests_receive(m, NULL, &request);
         else if (peer != NULL)
@@ -365,12 +371,17 @@ void digests_note(struct membership *m, uint32_t id, const struct wire_digest *a
 {
     for (uint32_t i = 0; i < m->digests.count; i++) {
         struct digest_comparison *comparison = &m->digests.running[i];
-        if (comparison->id != answer->comparison || comparison->phase != DIGEST_SUMS)
+        if (comparison->id != answer->comparison || comparison->phase == DIGEST_VERDICT)
             continue;
         for (unsigned j = 0; j < comparison->members; j++) {
             struct digest_member *member = &comparison->member[j];
             if (member->id != id || member->is_done)
                 continue;
+            member->votes = answer->votes != 0;
+            if (comparison->phase == DIGEST_CONFIRMS) {
+                member->is_done = member->votes;
+                continue;
+            }
             member->heard_ns = membership_now(m);
             member->number = answer->number;
             member->sum = answer->sum;
@@ -385,28 +396,50 @@ void digests_note(struct membership *m, uint32_t id, const struct wire_digest *a
 
 /* ---- the verdict ---- */
 
-/*
- * The member whose digest is right: the trusted one, or one of a majority. NULL: there is none.
- * A joiner may have copied a wrong replica. So a majority counts only if the chain has not changed
- * since it began empty, or since its replicas were found equal.
- */
+/* A joiner may have copied a wrong replica, so a copy has no vote. Below level 6, members do not
+ * say whether they are copies, and any change of the chain may have made one. */
+static bool may_vote(const struct membership *m, const struct digest_comparison *comparison,
+    const struct digest_member *member)
+{
+    if (m->state.level >= LEVEL_0_6)
+        return member->votes;
+    return comparison->epoch == m->state.chain[comparison->place].begun ||
+           comparison->epoch == m->digests.chain[comparison->place].equal;
+}
+
+/* The member whose digest is right: the trusted one, or one of a majority. NULL: there is none. */
 static const struct digest_member *right_member(
     const struct membership *m, const struct digest_comparison *comparison)
 {
-    const bool may_vote = comparison->epoch == m->state.chain[comparison->place].begun ||
-                          comparison->epoch == m->digests.chain[comparison->place].equal;
     const struct digest_member *right = NULL;
     for (unsigned i = 0; i < comparison->members; i++) {
         const struct digest_member *member = &comparison->member[i];
-        unsigned alike = 0;
-        for (unsigned j = 0; j < comparison->members; j++)
-            alike += comparison->member[j].sum == member->sum;
+        unsigned alike = 0, votes = 0;
+        for (unsigned j = 0; j < comparison->members; j++) {
+            const struct digest_member *other = &comparison->member[j];
+            alike += other->sum == member->sum;
+            votes += other->sum == member->sum && may_vote(m, comparison, other);
+        }
         if (member->id == comparison->trusted)
             return member;
-        if (may_vote ? 2 * alike > comparison->members : alike == comparison->members)
+        if (2 * votes > comparison->members || alike == comparison->members)
             right = member;
     }
     return right;
+}
+
+/* The replicas are equal. The comparison ends once the copies among them know it. If they cannot be
+ * told, the next comparison tries again. */
+static enum digest_outcome confirm(
+    const struct membership *m, const struct digest_comparison *comparison)
+{
+    if (m->state.chain[comparison->place].epoch != comparison->epoch ||
+        membership_now(m) - comparison->begun_ns > DIGEST_ASK_MAX_NS)
+        return DIGEST_EQUAL;
+    for (unsigned i = 0; i < comparison->members; i++)
+        if (!comparison->member[i].is_done)
+            return DIGEST_NONE;
+    return DIGEST_EQUAL;
 }
 
 /* All digests are there. Returns the outcome; DIGEST_NONE: the comparison goes on. */
@@ -430,7 +463,11 @@ static enum digest_outcome judge(struct membership *m, struct digest_comparison 
     }
     if (differing == 0) {
         m->digests.chain[comparison->place].equal = comparison->epoch;
-        return DIGEST_EQUAL;
+        for (unsigned i = 0; i < comparison->members; i++)
+            comparison->member[i].is_done = may_vote(m, comparison, &comparison->member[i]);
+        comparison->phase = DIGEST_CONFIRMS;
+        comparison->begun_ns = comparison->ask_ns = membership_now(m);
+        return confirm(m, comparison);
     }
     TORC_ASSERT(differing < comparison->members);
     for (unsigned i = 0; i < comparison->members; i++) {
@@ -453,6 +490,8 @@ static enum digest_outcome comparison_look(
 {
     const bool sums = comparison->phase == DIGEST_SUMS;
     bool are_done = true;
+    if (comparison->phase == DIGEST_CONFIRMS)
+        return confirm(m, comparison);
     if (sums && m->state.chain[comparison->place].epoch != comparison->epoch)
         return DIGEST_CHANGING;
     if (comparison->failed != DIGEST_NONE)

@@ -16,6 +16,7 @@ static bool read_answer(const struct shared_digest *shared, struct wire_digest *
     answer->number = __atomic_load_n(&shared->number, __ATOMIC_ACQUIRE);
     answer->sum = __atomic_load_n(&shared->sum, __ATOMIC_ACQUIRE);
     answer->keys = __atomic_load_n(&shared->keys, __ATOMIC_ACQUIRE);
+    answer->votes = (uint16_t)__atomic_load_n(&shared->votes, __ATOMIC_ACQUIRE);
     return comparison == answer->comparison && serial % 2 == 0 &&
            __atomic_load_n(&shared->serial, __ATOMIC_RELAXED) == serial;
 }
@@ -24,7 +25,11 @@ void digests_receive(
     struct membership *m, const struct peer *from, const struct wire_digest *digest)
 {
     struct shared *shared = m->control->shared;
-    if (digest->what >= WIRE_DIGEST_WORKING) {
+    if (digest->what == WIRE_DIGEST_DISPUTED || digest->what == WIRE_DIGEST_COMPARED) {
+        disputes_receive(m, from, digest);
+        return;
+    }
+    if (digest->what >= WIRE_DIGEST_WORKING && digest->what <= WIRE_DIGEST_UNABLE) {
         digests_note(m, from->id, digest);
         return;
     }
@@ -36,6 +41,10 @@ void digests_receive(
         __atomic_store_n(&theirs->mark, digest->comparison, __ATOMIC_RELAXED);
     if (!read_answer(theirs, &answer))
         return;
+    if (m->state.level < LEVEL_0_6)
+        answer.votes = 0;
+    if (digest->what == WIRE_DIGEST_EQUAL)
+        __atomic_store_n(&theirs->equal, digest->comparison, __ATOMIC_RELAXED);
     if (digest->what == WIRE_DIGEST_DIFFERS) {
         __atomic_store_n(&theirs->differs, digest->comparison, __ATOMIC_RELAXED);
         m->digests.own_place = WIRE_DIGEST_PLACE(digest->comparison);

@@ -687,6 +687,18 @@ static inline bool digests_are_open(const struct membership *m, uint32_t place)
     return outcome == DIGEST_UNDECIDED || outcome == DIGEST_NEEDED || digests_hold(m, place);
 }
 
+/* Has the chain compared soon. False if it has one replica, so that there is nothing to compare. */
+bool digests_make_due(struct membership *m, uint32_t place);
+
+/* ---- disputes.c ---- */
+
+/* Drops all findings but those that still wait for an operator's choice. */
+void disputes_keep(struct membership *m);
+/* While this node does not lead, reports those findings to the leader. */
+void disputes_step(struct membership *m);
+void disputes_receive(
+    struct membership *m, const struct peer *from, const struct wire_digest *frame);
+
 /* ---- digests_member.c ---- */
 
 /* Handles a DIGEST frame. `from` is NULL if this node leads and asks itself. */

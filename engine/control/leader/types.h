@@ -396,9 +396,10 @@ struct digest_member {
     uint16_t slot, worker;
     bool is_done; /* it has sent its digest; after the verdict: it does not have to be told */
     bool differs;
+    bool votes; /* by its answer, its replica is no copy of another one */
 };
 
-enum digest_phase { DIGEST_SUMS, DIGEST_VERDICT };
+enum digest_phase { DIGEST_SUMS, DIGEST_VERDICT, DIGEST_CONFIRMS };
 
 struct digest_comparison {
     uint64_t id;    /* as DIGEST frames name it */
@@ -437,7 +438,8 @@ struct digests {
     uint32_t answered[DIGEST_OUTCOME_COUNT]; /* the other chains of their requests, by outcome */
     uint64_t compared, differed;             /* chains and replicas, since this node started */
     struct digest_finding finding[DIGESTS_FINDINGS];
-    uint32_t findings; /* the first so many are in use */
+    uint32_t findings;    /* the first so many are in use */
+    uint64_t disputes_ns; /* as a former leader: when to report its findings again */
     /* As a member: the last replica of this node that differed. */
     uint64_t own_ns; /* 0: none */
     uint32_t own_place;

@@ -117,7 +117,8 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
         .marked = digest->marked,
         .judged = digest->judged,
         .vnode = vnode,
-        .what = WIRE_DIGEST_WORKING};
+        .what = WIRE_DIGEST_WORKING,
+        .votes = !set->vnode[vnode].is_copy};
     set->join_ns = set->chains.now_ns; /* the timer that joiners and the digest share */
     if (ops->frozen_digest != NULL) {
         digest->frozen = digest_freeze(set, vnode, digest->number);
@@ -156,6 +157,15 @@ void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_fro
         is_full || set->digest.vnode == vnode || vnode_frozen_yields(for_whom);
     if (set->digest.frozen != NULL && is_in_the_way)
         digest_end(set, WIRE_DIGEST_GAVE_WAY);
+}
+
+void vnode_digest_equal(struct vnode_set *set)
+{
+    struct vnode_digest *digest = &set->digest;
+    if (digest->what != WIRE_DIGEST_SUM || digest->vnode == VNODE_NONE)
+        return;
+    set->vnode[digest->vnode].is_copy = false;
+    digest->votes = true;
 }
 
 /* ---- a replica that differs ---- */

@@ -155,6 +155,7 @@ void vnode_inherit(struct vnode_set *set, uint32_t parent, uint32_t child)
     set->raised[child] = set->raised[parent];
     set->time_base[child] = set->time_base[parent];
     set->vnode[child].differs = set->vnode[parent].differs;
+    set->vnode[child].is_copy = set->vnode[parent].is_copy;
     set->vnode[child].resumes = set->vnode[parent].resumes;
     set->vnode[child].waits_ns = set->vnode[parent].waits_ns;
     if (number != 0)

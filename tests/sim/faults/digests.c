@@ -67,7 +67,7 @@ static bool is_damaged(struct world *world, struct damage *damage, unsigned id)
     return byte != NULL && *byte != damage->right;
 }
 
-/* No majority counts in a chain that changed since its last comparison. Then the operator chooses a
+/* A replica that was copied since the last comparison has no vote. Then the operator chooses a
  * replica, which the leader's next round trusts. */
 static void trust_if_undecided(struct world *world, const struct damage *damage)
 {
@@ -215,7 +215,7 @@ bool sim_digests_damage(struct run *run)
     if (plan->world.compare_ns == 0 || !world_whole(world) ||
         !world_run_until(world, no_join_is_due, NULL, 5000 * MS))
         return false;
-    damage.has_majority = plan_shows(plan, KNOWN_forgotten_majority);
+    damage.has_majority = world_ring(world)->level >= LEVEL_0_6;
     if (damage.has_majority) /* until all chains have been found equal */
         world_run(world, 2 * plan->world.compare_ns + 5 * S);
     /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */

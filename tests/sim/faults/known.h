@@ -9,9 +9,7 @@
 
 /* X(name, what goes wrong) */
 #define KNOWN_FAULT_LIST(X)                                                                        \
-    X(full_logs, "after all nodes have crashed with full logs, chains take no write")              \
-    X(forgotten_majority, "after a hiccup, a damaged replica is not repaired by itself")           \
-    X(forgotten_epochs, "after some hiccups, a watch that resumes gets a gap")
+    X(full_logs, "after all nodes have crashed with full logs, chains take no write")
 
 #define KNOWN_FAULT_NUMBER(name, text) KNOWN_##name,
 enum known_fault { KNOWN_NONE, KNOWN_FAULT_LIST(KNOWN_FAULT_NUMBER) KNOWN_FAULTS };
