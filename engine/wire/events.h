@@ -33,6 +33,7 @@ struct WIRE_PACKED wire_position {
     uint64_t word;  /* version, and from bit 48 on skip */
 };
 static_assert(sizeof(struct wire_position) == 20, "position");
+#define WIRE_POSITION_AFTER_GAP  1u /* `word` of a reader that begins again */
 #define WIRE_POSITION_SKIP_SHIFT 48u
 #define WIRE_POSITION_VERSION    ((UINT64_C(1) << WIRE_POSITION_SKIP_SHIFT) - 1)
 

@@ -224,6 +224,33 @@ static void forgotten_epochs_before_a_loss_are_a_gap(void **state)
     finish();
 }
 
+/* The tail has reported an event and fails. The head has yet to learn that it was committed. */
+static void no_event_comes_again_after_a_gap(void **state)
+{
+    (void)state;
+    struct follower *follower = start(
+        (struct world_config){.witness = 3, .replicas = 2, .class.min_members = 2}, "k", PREFIX);
+    const unsigned tail = divide_member(scene.world, 0, 1);
+    struct tale_loss loss = {
+        .to = divide_member(scene.world, 0, 0), .type = WIRE_FRAME_COMMITTED, .count = 1000};
+    write_some(1);
+    world_lose_if(scene.world, tale_lose, &loss);
+    write_some(1);
+    has_all();
+    follower->watch->part[0] = (struct watch_part){.has_gap = true};
+    follower_stop(follower);
+    world_kill(scene.world, tail);
+    world_lose_if(scene.world, NULL, NULL);
+    world_run(scene.world, 1000 * MS);
+    follower_resume(follower);
+    world_run(scene.world, 100 * MS);
+    world_start(scene.world, tail);
+    world_run(scene.world, 2000 * MS);
+    assert_int_equal(follower->gaps, 1);
+    assert_int_equal(follower->events, 2);
+    finish();
+}
+
 static void a_cursor_of_an_earlier_cluster_is_a_gap(void **state)
 {
     (void)state;
@@ -335,6 +362,7 @@ TEST_GROUP(watch_gap)
         cmocka_unit_test(a_cursor_fits_only_its_own_watch),
         cmocka_unit_test(forgotten_epochs_are_no_gap),
         cmocka_unit_test(forgotten_epochs_before_a_loss_are_a_gap),
+        cmocka_unit_test(no_event_comes_again_after_a_gap),
     };
     return GROUP_RUN(tests);
 }

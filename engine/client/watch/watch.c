@@ -316,6 +316,8 @@ void watch_submit(struct watch_call *call)
         call->position[i] = (struct wire_position){.range = part->range,
             .epoch = part->epoch,
             .word = part->version | (uint64_t)part->skip << WIRE_POSITION_SKIP_SHIFT};
+        if (part->has_gap)
+            call->position[i].word = WIRE_POSITION_AFTER_GAP;
     }
     struct client_call read = {.operation = WIRE_OP_EVENTS,
         .key = call->position,

@@ -206,6 +206,14 @@ static bool end_at_division(
     return false;
 }
 
+/* True if this tail waits with entries that a former tail may have committed and reported. */
+static bool may_repeat_events(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    return chain->applied < chain->log.last &&
+           (set->chains.cold[vnode].read_only || !chain_is_ready(&set->chains, vnode));
+}
+
 /* Fills in the section of a position, and appends its events. False: the reader need not know. */
 static bool read_position(
     struct reading *reading, const struct wire_position *position, struct wire_section *section)
@@ -221,6 +229,9 @@ static bool read_position(
     const bool is_divided = ring_range_first(reading->class, position->range) != position->range;
     if (position->epoch == 0 && (is_divided || !chain_is_tail(chain)))
         return true; /* only the tail has applied all that was answered */
+    if (position->epoch == 0 && position->word == WIRE_POSITION_AFTER_GAP &&
+        may_repeat_events(set, vnode))
+        return true;
     section->state = WIRE_SECTION_COMPLETE;
     section->epoch = chain->epoch;
     section->version = watches_version(set, vnode);
