@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The life cycle of one partition's copies: rules N1 to N7. A chain with too few members commits
- * nothing. So whoever left it still has every committed write, and the chain can resume from there.
+ * The life cycle of one partition's copies: rules N1 to N8. A chain with too few members
+ * acknowledges nothing. So whoever left it still has every acknowledged write, and the chain can
+ * resume from there.
  *
  * Sets of nodes and logs are bit masks. Write i is bit i of a log, and has a key of its own. A
- * commit counts as an acknowledgement. Raft is one atomic decision, which each node learns late or
- * skips. A node that the leader has taken down may go on running, and talks to all that have its
- * chain epoch.
+ * commit counts as a read and, unless the chain streams, as an acknowledgement. Raft is one atomic
+ * decision, which each node learns late or skips. A node that the leader has taken down may go on
+ * running, and talks to all that have its chain epoch.
  *
  * Each step has a condition, may_NAME, and an effect. With -DTRAIL the nodes keep their numbers, so
  * that `pan -r` prints a story that can be followed.
@@ -37,6 +38,12 @@
 #ifndef FAULTS
 #define FAULTS 2
 #endif
+#ifndef OUSTS
+#define OUSTS 0 /* a late member is taken out even if too few remain */
+#endif
+#ifndef FULL_LOG
+#define FULL_LOG 0 /* the joiner of a read-only chain may lack log memory (N8) */
+#endif
 
 /* ---- what must hold ---- */
 
@@ -47,18 +54,22 @@
 #define SERVES 50   /* when no step is left and the needed nodes are up, the chain serves */
 #define READS 60    /* no read misses an acknowledged write */
 #define VERSIONS 70 /* no version gets two values */
-#define SOUND 80    /* rule 2; and a holder has all that is committed */
+#define SOUND 80    /* rule 2; and a holder has all that is acknowledged */
 
 /* Each mutant must break the property from which its number is made. README.md explains them. */
 #define ONLY_HEAD_COUNTS (COPIES + 1)
 #define LAG_IGNORED (COPIES + 2)
+#define OUSTED_COUNTS (COPIES + 3)
 #define LEAVER_FORGOTTEN (KEPT + 1)
 #define HOLDER_DISPLACED (KEPT + 2)
+#define STREAM_ANSWERS (KEPT + 3)
 #define MISSING_IS_EMPTY (DECLARED + 1)
 #define HOLDER_TRIMMED (DECLARED + 2)
 #define HOLDER_FETCHES (DECLARED + 3)
 #define JOINER_IS_A_COPY (DECLARED + 4)
 #define PROMOTED_AT_COMMIT (DECLARED + 5)
+#define STREAM_RUNS_AHEAD (DECLARED + 6)
+#define OUTDATED_RESUMES (DECLARED + 7)
 #define SILENCE_IS_LOSS (SALVAGED + 1)
 #define DELTA_IN_PLACE (SALVAGED + 2)
 #define AWAITS_ONLY_HOLDERS (SALVAGED + 3)
@@ -91,10 +102,11 @@
 
 byte chain[3], length, joiner = NONE;
 byte serving;   /* the full members */
-byte holders;   /* nodes with every committed write */
+byte holders;   /* nodes with every acknowledged write */
 byte up;
 byte restarted; /* holders whose log needs the proof of rule 10a */
-bool read_only;
+byte outdated;  /* holders that may lack what was committed for another joiner */
+bool read_only, streams;
 bool joiner_lags; /* it was a full member, and has been taken out for its lag */
 
 /* ---- what each node has ---- */
@@ -122,7 +134,7 @@ typedef View {
   unsigned base : 3;     /* a tail's uncommitted entries at the last change; a joiner's snapshot */
   unsigned upstream : 3; /* what all members before it have synced */
   unsigned joined : 3;   /* what its joiner has acknowledged */
-  bit is_head; bit is_tail; bit is_read_only;
+  bit is_head; bit is_tail; bit is_read_only; bit is_streaming;
   bit gated;             /* rule 9 */
   bit counted;           /* its commits wait for the joiner */
   bit spare;             /* its copy may be displaced (B2) */
@@ -132,7 +144,7 @@ View v[3];
 
 /* ---- for the properties and the bounds only ---- */
 
-byte acked, ever_committed, writes, faults;
+byte acked, shown, ever_committed, writes, faults;
 byte present;   /* holders that were up when the chain resumed */
 byte gone[3];   /* for each write: the nodes that have lost it, */
 byte number[3]; /* its number in this era, */
@@ -158,7 +170,7 @@ inline forget_ring(m) {
   v[m].role = OUT; v[m].peers = 0; v[m].before = 0; v[m].members = 0; v[m].need = 0;
   v[m].base = 0; v[m].upstream = 0; v[m].joined = 0; v[m].is_head = 0; v[m].is_tail = 0;
   v[m].is_read_only = 0; v[m].gated = 0; v[m].counted = 0; v[m].spare = 0; v[m].given_up = 0;
-  current = current & ~BIT(m); leased = leased & ~BIT(m)
+  v[m].is_streaming = 0; current = current & ~BIT(m); leased = leased & ~BIT(m)
 }
 
 #define may_learn(n) (IN(n, ALL & ~crashed & ~current))
@@ -178,6 +190,7 @@ inline learn(m) {
   :: joiner == m -> v[m].role = ASKS; v[m].before = TAIL
   :: else -> v[m].spare = length > 0 && (!IN(m, holders) || BUG == HOLDER_DISPLACED) /* N5 */
   fi;
+  v[m].is_streaming = streams && (v[m].is_tail || joiner == m);
   nodes = current & (serving | BIT(joiner));
   for (k : 0 .. 2) { v[k].peers = (IN(k, nodes) -> nodes : v[k].peers) }
 }
@@ -187,7 +200,7 @@ inline add_member(m) {
   holders = holders | BIT(m); restarted = restarted & ~BIT(m); changed = 1
 }
 
-#define HOLDER_WAITS ((holders & up & ~serving) != 0)
+#define HOLDER_WAITS ((holders & up & ~serving & ~outdated) != 0)
 
 /* N1 and N2. This follows every step. */
 inline settle() {
@@ -203,10 +216,14 @@ inline settle() {
   }
   flag = k < (joiner_lags && BUG != LAG_IGNORED -> 2 : MIN) ||
       read_only && HOLDER_WAITS && BUG != RESUMES_ALONE;
+  flag = flag && (BUG != OUSTED_COUNTS || act != Oust && (read_only || k != length));
   if :: changed || k != length || flag != read_only -> current = 0 :: else fi;
   length = k; read_only = flag;
   flag = length > 0 && (BUG == LEAVER_FORGOTTEN || BUG == ONLY_HEAD_COUNTS);
   if :: !read_only || flag -> holders = serving :: else fi;
+  streams = streams && read_only;
+  outdated = outdated | (streams && joiner != NONE -> ALL & ~BIT(joiner) : 0);
+  outdated = outdated & holders & ~serving;
   restarted = restarted & holders; present = present & up;
   /* Once the chain rightly goes on alone, a tail that learns it late owes no second copy. */
   flag = length == 1 && !read_only && !joiner_lags;
@@ -246,14 +263,17 @@ inline receive() {
 
 #define may_commit(n) (v[n].is_tail && !v[n].gated && UNFENCED(n) && \
     !WITHIN(SAFE(n), committed[n]) && \
-    (WRITABLE(n) || BUG == ONLY_HEAD_COUNTS || BUG == JOINER_IS_A_COPY && v[n].counted))
+    (WRITABLE(n) || BUG == ONLY_HEAD_COUNTS || BUG == JOINER_IS_A_COPY && v[n].counted || \
+    v[n].is_streaming && (v[n].counted || BUG == STREAM_RUNS_AHEAD)))
 inline commit() {
   entry = FIRST(SAFE(n) & ~committed[n]); i = entry >> 1;
   committed[n] = committed[n] | entry;
   check(VERSIONS, (rivals[i] & ever_committed) == 0);
   ever_committed = ever_committed | entry;
+  flag = v[n].is_streaming && BUG != STREAM_ANSWERS;
   if
-  :: !v[n].given_up ->
+  :: !v[n].given_up && flag -> shown = shown | entry; present = 0
+  :: !v[n].given_up && !flag ->
      nodes = WHO_HAS(i, stable) | gone[i];
      check(COPIES, COUNT(nodes) >= v[n].need);
      acked = acked | entry; present = 0
@@ -281,8 +301,9 @@ inline hear() {
     WITHIN(committed[n] | committed[PRED(n)], COMMON(entries[n], entries[PRED(n)])))
 
 /* A delta or a snapshot lacks the uncommitted entries, so no holder fetches one. Any other joiner
- * may, even where it could agree on the log. */
-#define may_fetch(n) (IS_ASKING(n) && (!IN(n, holders) || BUG == HOLDER_FETCHES))
+ * may, even where it could agree on the log. So may a holder that a stream has passed. */
+#define IS_PASSED(n) (v[n].is_streaming && IN(n, whole) && !WITHIN(committed[PRED(n)], entries[n]))
+#define may_fetch(n) (IS_ASKING(n) && (!IN(n, holders) || IS_PASSED(n) || BUG == HOLDER_FETCHES))
 inline fetch() {
   v[n].role = FETCHES; v[n].base = committed[PRED(n)];
   whole = (BUG == DELTA_IN_PLACE -> whole & ~BIT(n) : whole)
@@ -295,6 +316,9 @@ inline install() { set_copy(n, v[n].base); v[n].base = 0; v[n].role = FOLLOWS }
 #define may_confirm(n) (v[n].role == FOLLOWS && LINKED(n) && !v[PRED(n)].gated && \
     (IS_PREFIX(stable[n], entries[n]) || BUG == CUT_UNSYNCED) && \
     (!v[PRED(n)].counted || v[PRED(n)].joined != SYNCED(n)))
+
+/* N8. repair.pml has the memory itself. */
+#define may_stream(n) (FULL_LOG && read_only && !streams && joiner == n && entries[n] != entries[TAIL])
 
 #define may_promote(n) (joiner == n && IN(TAIL, current) && v[TAIL].counted && \
     WITHIN(committed[TAIL] | (BUG == PROMOTED_AT_COMMIT -> 0 : v[TAIL].base), v[TAIL].joined) && \
@@ -311,7 +335,8 @@ inline strike() {
 
 #define REPORTED (holders & RUNNING & whole)
 /* Rules 10a and 10e. */
-#define PROVEN(n) (TRUST || !IN(n, restarted) || COUNT(REPORTED) >= 2 || REPORTED == holders)
+#define PROVEN(n) ((!IN(n, outdated) || BUG == OUTDATED_RESUMES) && \
+    (TRUST || !IN(n, restarted) || COUNT(REPORTED) >= 2 || REPORTED == holders))
 #define may_resume(n) (length == 0 && IN(n, REPORTED) && PROVEN(n))
 inline resume() {
   if :: BUG == HOLDER_TRIMMED -> set_copy(n, committed[n]) :: else fi;
@@ -329,6 +354,9 @@ inline resume() {
     (holders & up) == 0 && IN(n, up & current))
 #define may_salvage(n) (ON_LOSS == SALVAGE && SURVEYED && holders == 0 && \
     (up == ALL || BUG == AWAITS_ONLY_HOLDERS) && NEWEST(n))
+/* Where these two need no operator, an outdated holder's log is better than what they would take. */
+#define may_accept(n) (ON_LOSS != WAIT && length == 0 && IN(n, REPORTED & current) && \
+    WITHIN(holders & (ON_LOSS == EMPTY -> up : ALL), outdated))
 #define may_reset(n) (ON_LOSS == WAIT && SURVEYED && (holders & up) == REPORTED && \
     (REPORTED != 0 -> IN(n, REPORTED) && !PROVEN(n) : NEWEST(n)))
 
@@ -347,7 +375,7 @@ inline declare_loss(keeps_copy) {
     gone[i] = (IN(i, kept) -> 7 : 0); number[i] = 0; v[i].given_up = v[i].role == FULL
   }
   if :: kept != entries[n] || !IN(n, whole) -> set_copy(n, kept) :: else -> stable[n] = kept fi;
-  acked = acked & kept | committed[n]; holders = 0; present = 0; v[n].spare = 0;
+  shown = 0; acked = acked & kept | committed[n]; holders = 0; present = 0; v[n].spare = 0;
   add_member(n)
 }
 
@@ -360,6 +388,12 @@ inline declare_loss(keeps_copy) {
 inline lag() {
   serving = serving & ~BIT(n); leased = leased & ~BIT(n); present = present & ~BIT(n);
   joiner = n; joiner_lags = 1; faults++
+}
+
+/* A late member that cannot become the joiner leaves, however few remain. It stays up. */
+#define may_oust(n) (OUSTS && faults < FAULTS && length > 1 && IN(n, serving))
+inline oust() {
+  serving = serving & ~BIT(n); leased = leased & ~BIT(n); present = present & ~BIT(n); faults++
 }
 
 #define may_crash(set) (faults < FAULTS && DISK && WITHIN(set, ALL & ~crashed))
@@ -396,6 +430,7 @@ inline take_up() {
 /* torc has no step left. If the nodes that it needs are up, the chain must serve. */
 inline check_rest() {
   nodes = (holders | present) & up & whole;
+  nodes = (WITHIN(nodes, outdated) -> 0 : nodes);
   flag = length > 0 || (nodes & ~restarted) != 0 || COUNT(nodes) >= 2 ||
       nodes != 0 && WITHIN(holders, up) ||
       ON_LOSS == EMPTY && up != 0 || ON_LOSS == SALVAGE && up == ALL;
@@ -415,9 +450,9 @@ inline check_nodes() {
   for (i : 0 .. 2) {
     stable[i] = (DISK -> stable[i] : entries[i]);
     check(SOUND, !IN(i, holders & whole) || WITHIN(acked, stable[i] & entries[i]));
-    check(DECLARED, !IN(i, serving & current) || WITHIN(acked, entries[i]));
+    check(DECLARED, !IN(i, serving & current) || WITHIN(acked | shown, entries[i]));
     answers = IN(i, leased) || NEEDS_NO_LEASE(i);
-    check(READS, !answers || WITHIN(acked, (ANSWERS_ALL(i) -> committed[i] : entries[i])))
+    check(READS, !answers || WITHIN(acked | shown, (ANSWERS_ALL(i) -> committed[i] : entries[i])))
   }
 }
 
@@ -429,6 +464,7 @@ inline check_nodes() {
 
 /* Clears what no step reads any more. A node that can do nothing by its old ring learns at once. */
 inline merge() {
+  shown = shown & ~acked;
   for (i : 0 .. 2) {
     if :: IS_IDLE(i) && may_learn(i) && !IN(i, serving) -> learn(i) :: else fi;
     if
@@ -457,7 +493,7 @@ inline rename() {
     if
     :: i + 1 < NODES && RANK(i) < RANK(i + 1) ->
        SWAP_IN(serving); SWAP_IN(holders); SWAP_IN(up); SWAP_IN(restarted); SWAP_IN(whole);
-       SWAP_IN(crashed); SWAP_IN(leased); SWAP_IN(current); SWAP_IN(present);
+       SWAP_IN(crashed); SWAP_IN(leased); SWAP_IN(current); SWAP_IN(present); SWAP_IN(outdated);
        SWAP_AT(entries); SWAP_AT(stable); SWAP_AT(committed); joiner = RENAMED(joiner);
        c_code { struct View view = now.v[i]; now.v[i] = now.v[i + 1]; now.v[i + 1] = view; };
        for (k : 0 .. 2) {
@@ -474,7 +510,7 @@ inline rename() {
 
 mtype = { Learn, Write, Sync, Receive, Commit, Hear, Join, Agree, Fetch, Install, Confirm, Promote,
     Strike, Resume, Empty, Salvage, Reset, Suspect, Displace, Lag, Crash, Destroy, Notice, Return,
-    Rest };
+    Stream, Accept, Oust, Rest };
 
 inline step() {
   if
@@ -490,12 +526,15 @@ inline step() {
   :: act == Install -> install()
   :: act == Confirm -> v[PRED(n)].counted = 1; v[PRED(n)].joined = SYNCED(n)
   :: act == Promote -> joiner = NONE; joiner_lags = 0; add_member(n)
+  :: act == Stream -> streams = 1; changed = 1
   :: act == Strike -> strike()
   :: act == Resume -> resume()
-  :: act == Empty || act == Salvage || act == Reset -> declare_loss(act != Empty && IN(n, whole))
+  :: act == Empty || act == Salvage || act == Accept || act == Reset ->
+     declare_loss(act != Empty && IN(n, whole))
   :: act == Suspect -> up = up & ~n; leased = leased & ~n; faults++
   :: act == Displace -> erase(n); faults++
   :: act == Lag -> lag()
+  :: act == Oust -> oust()
   :: act == Crash || act == Destroy -> crash(act == Destroy)
   :: act == Notice -> up = up & ~n
   :: act == Return -> take_up()
@@ -525,13 +564,13 @@ active proctype partition() {
         NODE(may_install, Install) NODE(may_confirm, Confirm) NODE(may_join, Join)
         NODE(may_promote, Promote) SET(may_notice, Notice) NODE(may_strike, Strike)
         NODE(may_resume, Resume) NODE(may_fetch, Fetch) NODE(may_empty, Empty)
-        NODE(may_salvage, Salvage)
+        NODE(may_salvage, Salvage) NODE(may_accept, Accept)
         :: else
         fi
      /* what may happen, or never */
      NODE(may_write, Write) NODE(may_return, Return) NODE(may_reset, Reset)
      SET(may_suspect, Suspect) SET(may_crash, Crash) SET(may_destroy, Destroy)
-     NODE(may_displace, Displace) NODE(may_lag, Lag)
+     NODE(may_displace, Displace) NODE(may_lag, Lag) NODE(may_oust, Oust) NODE(may_stream, Stream)
      fi;
      d_step {
        printm(act); printf(" %d", n);
