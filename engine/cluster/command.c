@@ -267,9 +267,11 @@ static uint16_t steps_level(const struct command_head *head)
     for (unsigned i = 0; i < head->count; i++) {
         const uint8_t type =
             head->type == COMMAND_LOGS ? logs->log[i].step.type : steps->step[i].type;
+        if (type == COMMAND_STREAM)
+            return LEVEL_0_6;
         if (type >= COMMAND_STRIKE)
-            return LEVEL_0_5;
-        if (type >= COMMAND_COPY_FOUND)
+            level = LEVEL_0_5;
+        if (type >= COMMAND_COPY_FOUND && level < LEVEL_0_4)
             level = LEVEL_0_4;
     }
     return level;

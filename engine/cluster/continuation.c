@@ -20,6 +20,7 @@ struct logs {
     struct log_tally tally;
     const struct holder_report *undamaged[STATE_HOLDERS_MAX + STATE_DROPPED_MAX];
     unsigned count;                 /* of those */
+    unsigned outdated;              /* of those, the ones that may lack streamed entries (N8) */
     struct log_choice sound;        /* among them */
     const struct copy_end *best;    /* from which the chain would resume */
     const struct copy_end *useless; /* of a former member that is to be struck off */
@@ -50,8 +51,12 @@ static struct logs sum_up(
             const unsigned suspect = holder.has_restarted ? report->suspect : WIRE_KEPT_PROVEN;
             logs.missing += is_missing;
             logs.best = copy_newer(logs.best, &report->log);
-            if (log_tally_add(&logs.tally, suspect, report->log.number, report->committed))
-                logs.undamaged[logs.count++] = report;
+            /* An outdated log may have streamed entries without having synced them. */
+            if ((report->suspect & WIRE_KEPT_PARTIAL) != 0 ||
+                !log_tally_add(&logs.tally, suspect, report->log.number, report->committed))
+                continue;
+            logs.undamaged[logs.count++] = report;
+            logs.outdated += holder.is_outdated;
         }
     }
     logs.sound = log_choose(logs.undamaged, logs.count);
@@ -79,6 +84,9 @@ static struct confirmation confirm(
     const uint8_t lack = logs.absent != STATE_NO_SLOT ? OBSTACLE_ABSENT : OBSTACLE_DAMAGE;
     if (logs.sound.log == NULL)
         return (struct confirmation){.obstacle = lack};
+    if (logs.outdated == logs.count)
+        return (struct confirmation){
+            .obstacle = lack == OBSTACLE_ABSENT ? lack : OBSTACLE_SHORT_LOG};
     uint64_t committed = logs.tally.committed;
     bool is_confirmed = false;
     for (unsigned i = 0; i < dropped->count; i++) {
@@ -153,19 +161,23 @@ struct continuation continuation_decide(
 
     if (logs.useless != NULL)
         return take(next, COMMAND_STRIKE, logs.useless);
+    /* N8: outdated logs have every acknowledged write, but reads may have seen later ones. So they
+     * only confirm another log. If that is the only one, it is trusted with those writes. */
+    const bool is_outdated = logs.outdated > 0 && logs.outdated == logs.count;
+    const bool trusts_one = logs.outdated > 0 && logs.outdated + 1 == logs.count;
     /* N6. A torn end may also be a lost one, so a log that is about to be reported is worth the
      * wait. */
     const bool needs_all_holders =
         logs.sound.is_unsure && (!has_all_reports || logs.absent != STATE_NO_SLOT);
-    if ((logs.tally.whole > 0 || has_all_reports) && !needs_all_holders &&
+    if ((logs.tally.whole > 0 || has_all_reports) && !needs_all_holders && !is_outdated &&
         log_tally_suffices(&logs.tally, state, place))
-        return take(next, COMMAND_RESUME, logs.best);
+        return take(next, trusts_one ? COMMAND_RESUME_TRUSTED : COMMAND_RESUME, logs.best);
     if (!has_all_reports)
         return next;
     if (is_accepted && !seeks)
         return logs.best != NULL ? take(next, COMMAND_RESUME, logs.best) : next;
     /* Rule 10e: if disks keep what they have synced, each holder has all committed entries. */
-    if (evidence->trusts_sync && logs.count > 0 && !log_tally_shows_loss(&logs.tally))
+    if (evidence->trusts_sync && logs.count > logs.outdated && !log_tally_shows_loss(&logs.tally))
         return take(next, COMMAND_RESUME_TRUSTED, logs.sound.log);
     /* N10. The absent holder is worth a wait, since only its log can confirm the latest writes. */
     const struct confirmation confirmation = confirm(&state->chain[place].dropped, logs, evidence);

@@ -364,8 +364,9 @@ static bool former_is_sound(
     const struct state_chain *chain, const struct ring_replica *replica, uint16_t slots)
 {
     const struct state_former *former = &chain->former;
-    if (former->count > TORC_REPLICAS_MAX || former->restarted >> former->count != 0 ||
-        (unsigned)chain->length + former->count > STATE_HOLDERS_MAX)
+    if (former->count > TORC_REPLICAS_MAX ||
+        (former->restarted | chain->stream.outdated) >> former->count != 0 ||
+        chain->stream.is_on > 1 || (unsigned)chain->length + former->count > STATE_HOLDERS_MAX)
         return false;
     for (unsigned i = 0; i < former->count; i++) {
         if (former->slot[i] >= slots)

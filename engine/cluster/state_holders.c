@@ -20,12 +20,18 @@ static int former_index(const struct state_former *former, uint16_t slot)
     return -1;
 }
 
-static void former_remove(struct state_former *former, int index)
+static uint8_t without_bit(uint8_t bits, int index)
 {
-    TORC_ASSERT(index >= 0 && index < former->count);
     const unsigned before = (1u << index) - 1u;
-    former->restarted =
-        (uint8_t)((former->restarted & before) | (former->restarted >> 1 & ~before));
+    return (uint8_t)((bits & before) | (bits >> 1 & ~before));
+}
+
+static void former_remove(struct state_chain *chain, int index)
+{
+    struct state_former *former = &chain->former;
+    TORC_ASSERT(index >= 0 && index < former->count);
+    former->restarted = without_bit(former->restarted, index);
+    chain->stream.outdated = without_bit(chain->stream.outdated, index);
     for (int i = index; i + 1 < former->count; i++)
         former->slot[i] = former->slot[i + 1];
     former->slot[--former->count] = 0;
@@ -43,6 +49,7 @@ struct state_holder state_holder(const struct state *state, uint32_t place, unsi
     index -= chain->length;
     return (struct state_holder){.slot = chain->former.slot[index],
         .is_former = true,
+        .is_outdated = (chain->stream.outdated >> index & 1) != 0,
         .has_restarted = (chain->former.restarted >> index & 1) != 0};
 }
 
@@ -82,7 +89,7 @@ void state_holder_leaves(struct state *state, uint32_t place, int position)
     const struct state_holder holder = state_holder(state, place, (unsigned)position);
     if (state->level >= LEVEL_0_5) {
         if (former->count == TORC_REPLICAS_MAX)
-            former_remove(former, 0);
+            former_remove(&state->chain[place], 0);
         former->restarted |= (uint8_t)(holder.has_restarted << former->count);
         former->slot[former->count++] = holder.slot;
     }
@@ -112,7 +119,7 @@ void state_former_forget(struct state *state, uint32_t place, uint16_t slot)
 {
     const int index = former_index(&state->chain[place].former, slot);
     if (index >= 0)
-        former_remove(&state->chain[place].former, index);
+        former_remove(&state->chain[place], index);
 }
 
 void state_holder_strike(struct state *state, uint32_t place, uint16_t slot)
@@ -203,7 +210,8 @@ static bool must_be_read_only(const struct state *state, uint32_t place)
     const bool awaits_lagging = is_below_floor || state->level < LEVEL_0_6;
     for (unsigned i = 0; i < former->count; i++)
         if (state_awaits_former(state, former->slot[i]) &&
-            (awaits_lagging || !state_is_lagging(&state->member[former->slot[i]])))
+            (awaits_lagging || !state_is_lagging(&state->member[former->slot[i]])) &&
+            !state_is_outdated(state, place, former->slot[i]))
             return true;
     return state_full_up(state, place) == 0;
 }
@@ -246,6 +254,8 @@ void state_follow_holders(struct state *state, struct state_result *result)
             state_holder_strike(state, p, chain->former.slot[0]);
         if (state_is_read_only(state, p) && state_full_up(state, p) == 0)
             follow_waiting(state, p, result);
+        if (chain->stream.is_on != 0)
+            state_follow_stream(state, p, result);
         if (chain->dropped.count > 0)
             state_follow_dropped(state, p, result);
     }

@@ -119,6 +119,9 @@ static uint64_t awaited_facts(
         facts |= UINT64_C(1) << WIRE_FACT_DIFFERS;
     if (__atomic_load_n(&report->gave_up, __ATOMIC_ACQUIRE) == chain->epoch && chain->leaver != 0)
         facts |= UINT64_C(1) << WIRE_FACT_GAVE_UP;
+    if (__atomic_load_n(&report->lacks_log, __ATOMIC_ACQUIRE) == chain->epoch &&
+        state->level >= LEVEL_0_6)
+        facts |= UINT64_C(1) << WIRE_FACT_LOG_FULL;
     return facts;
 }
 

@@ -211,7 +211,11 @@ static unsigned judge_as_former(const struct membership *m, uint32_t place,
         /* It has not restarted, or it has begun to join since, which may have changed its log. */
         if (copy->is_behind)
             return WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED;
-        return kept != NULL ? kept->suspect : 0;
+        const bool needs_sync =
+            state_is_outdated(&m->state, place, own_slot(m)) &&
+            state_class_of(&m->state, place)->durability == RING_DURABILITY_DISK;
+        const unsigned partial = needs_sync && copy->on_disk != COPY_SYNCED ? WIRE_KEPT_PARTIAL : 0;
+        return kept != NULL ? kept->suspect | partial : partial;
     }
     const unsigned suspect = suspect_of(m, place, kept);
     *copy = (struct stale_copy){0};

@@ -35,7 +35,7 @@
 #define LINK_FRAMES               1024u /* frames in flight or to be sent again at most; a power of 2 */
 #define LINK_PACKET_FRAMES        64u /* frames of one packet at most */
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
-#define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
+#define LINK_URGENT               0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
 #define LINK_CREDIT_AFTER_TIMEOUT 4u          /* packets in flight right after a timeout */
 #define LINK_PATH_NS              2000000000u /* path_ns is the minimum of one to two such periods */
@@ -158,7 +158,7 @@ struct link {
     uint32_t pending_first[LINK_RANKS];
     uint32_t *pending_end[LINK_RANKS]; /* where the next one is written: behind the last */
     uint32_t pending_ranks;            /* bit r: the list of rank r is not empty */
-    uint32_t durable_due_first;        /* vnodes with a DURABLE due; valid with LINK_DURABLE_DUE */
+    uint32_t urgent_first;             /* see chain_pend_urgent; valid with LINK_URGENT */
     uint32_t frames_since; /* the owner's: frames received since it last sent commit indexes */
     uint64_t commits_ns;   /* the owner's: commit indexes get no packet of their own before */
 

@@ -237,6 +237,8 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
         .read_only = (ring->chain_flags[place] & RING_CHAIN_READ_ONLY) != 0,
+        .streams = ring->streams[place] != 0,
+        .replicas = (uint8_t) class->replicas,
         .leased = ring_class_is_leased(class),
         .disk = ring_class_writes_logs(class),
         .unawaited = class->stage == RING_STAGE_LOGS_WRITTEN,
@@ -482,7 +484,7 @@ static inline bool is_reported(
            report->place == state->place && report->caught_up == caught_up &&
            report->gave_up == state->gave_up && report->needs == state->needs &&
            (report->cleared | set->machine->removal[vnode].cleared | report->differs |
-               state->differs) == 0;
+               state->differs | set->chains.cold[vnode].lacks_log) == 0;
 }
 
 /* Counts the keys evicted since the last report. Only the head does, so each counts once. */
@@ -553,6 +555,7 @@ static __attribute__((noinline)) void update_report(struct worker *worker, uint3
         .chain_epoch = is_present ? chain->epoch : 0,
         .caught_up = worker->vnodes.chains.cold[vnode].reported ? chain->epoch : 0,
         .gave_up = state->gave_up,
+        .lacks_log = worker->vnodes.chains.cold[vnode].lacks_log ? chain->epoch : 0,
         .cleared = is_present ? removed_buckets_cleared(&worker->vnodes, vnode) : 0,
         .differs = is_present && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
         .last = log_last(worker->vnodes.chains.log, vnode),
@@ -565,7 +568,7 @@ static __attribute__((noinline)) void update_report(struct worker *worker, uint3
     const bool asks = report_memory(worker, vnode, &usage);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
                 now.cleared != report->cleared || now.differs != report->differs ||
-                now.chain_epoch != report->chain_epoch;
+                now.lacks_log != report->lacks_log || now.chain_epoch != report->chain_epoch;
     if (news)
         __atomic_store_n(&report->chain_epoch, 0, __ATOMIC_RELEASE);
     __atomic_store_n(
@@ -573,6 +576,7 @@ static __attribute__((noinline)) void update_report(struct worker *worker, uint3
     __atomic_store_n(&report->place, now.place, __ATOMIC_RELEASE);
     __atomic_store_n(&report->caught_up, now.caught_up, __ATOMIC_RELEASE);
     __atomic_store_n(&report->gave_up, now.gave_up, __ATOMIC_RELEASE);
+    __atomic_store_n(&report->lacks_log, now.lacks_log, __ATOMIC_RELEASE);
     __atomic_store_n(&report->cleared, now.cleared, __ATOMIC_RELEASE);
     __atomic_store_n(&report->differs, now.differs, __ATOMIC_RELEASE);
     __atomic_store_n(&report->last, now.last, __ATOMIC_RELAXED);
@@ -586,7 +590,7 @@ static __attribute__((noinline)) void update_report(struct worker *worker, uint3
     report_era(worker->side, chain);
     if (asks)
         __atomic_store_n(&worker->side->usage_news, worker->side->usage_news + 1, __ATOMIC_RELEASE);
-    if (news && (now.caught_up | now.gave_up | now.cleared | now.differs) != 0)
+    if (news && (now.caught_up | now.gave_up | now.cleared | now.differs | now.lacks_log) != 0)
         __atomic_store_n(&worker->side->reports, worker->side->reports + 1, __ATOMIC_RELEASE);
 }
 

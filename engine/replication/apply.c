@@ -92,7 +92,7 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
     const struct wire_entry *entry, const struct wire_session *session,
     const struct torc_answer *answer)
 {
-    TORC_ASSERT(chain_is_tail(chain) && entry->client_port != 0);
+    TORC_ASSERT(chain->answers && entry->client_port != 0);
     struct vnode_caller caller = vnode_caller_of_entry(entry);
     caller.session = *session;
     if (answer->status == TORC_STATUS_BUSY) {

@@ -86,11 +86,13 @@ struct chain {
     uint16_t vnode;      /* its own index */
     uint16_t generation; /* grows with each change */
     uint8_t position;    /* 0: head; of a joiner: length */
-    uint8_t length;      /* full members */
-    uint8_t steps;       /* members behind this one, a joiner counted */
-    bool is_tail;
-    bool pending[2]; /* is in the link's list */
-    uint8_t due[2];  /* enum chain_due */
+    uint8_t length : 4;  /* full members */
+    bool is_tail : 1;
+    bool answers : 1;  /* it is the tail, and acknowledges what it commits (N8) */
+    uint8_t steps;     /* to the place of a joiner, whether or not the chain has one */
+    uint8_t log_steps; /* for log_fits; at least `steps` */
+    bool pending[2];   /* is in the link's list */
+    uint8_t due[2];    /* enum chain_due */
 
     struct log_index log;
     uint64_t applied; /* entries up to it were applied */
@@ -108,6 +110,7 @@ struct chain {
     };
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct chain) == 128, "two cache lines");
+static_assert(LOG_CLASSES <= 16, "in chain.length");
 static_assert(PARK_NONE == 0, "in chain.unusual");
 
 /* What a tail does to writers so that a join ends (rule 7b). A failed attempt raises it. */
@@ -137,7 +140,8 @@ struct chain_cold {
     uint64_t base;  /* last entry that this member had at the change (rule 5) */
     struct epoch_history history;
     /* of a read-only chain, in this epoch */
-    bool read_only;  /* it commits nothing (N1) */
+    bool read_only;  /* it commits nothing (N1), */
+    bool streams;    /* or only what its joiner has, and acknowledges none of that (N8) */
     bool is_resting; /* this member and all before it have given up their quota (M9) */
     bool is_behind;  /* this joiner is a holder, but the tail's log does not continue its copy */
     uint32_t tail_blocks; /* that this joiner has to reserve; 0: not known yet */
@@ -163,8 +167,8 @@ struct chain_cold {
     bool durable;              /* this disk has a complete copy, so `own_durable` is valid */
     bool unawaited;            /* commits do not wait for the disks yet (rule 17) */
     bool unwritten;            /* listed in set.unwritten */
-    bool durable_due;          /* listed at its link: a DURABLE frame is due */
-    uint32_t unwritten_next, durable_due_next;
+    bool is_urgent;            /* listed at its link: chain_pend_urgent */
+    uint32_t unwritten_next, urgent_next;
     /* of a head with CHAIN_AWAITED */
     uint64_t awaited;    /* the last entry that it may have to answer */
     uint64_t awaited_ns; /* when it sends the next AWAITED, at the earliest */
@@ -173,6 +177,7 @@ struct chain_cold {
     uint32_t timed_next;
     uint16_t fragments_sent; /* of entry sent + 1, when it is large */
     bool stalled;            /* listed in set.stalled: its next entry waits for log memory */
+    bool lacks_log; /* in a read-only chain: it has none for its predecessor's entries (N8) */
     uint32_t stalled_next;
     uint64_t scan_awaited; /* the entry whose commit was awaited at the last chain_scan */
     uint64_t scan_ns;      /* since when it has been awaited */
@@ -214,14 +219,12 @@ static inline bool chain_is_tail(const struct chain *chain)
     return chain->is_tail;
 }
 
-/* `places`: the full members and the joiner. */
-static inline void chain_set_position(
-    struct chain *chain, uint8_t position, uint8_t length, uint8_t places)
+static inline void chain_set_position(struct chain *chain, uint8_t position, uint8_t length)
 {
     chain->position = position;
-    chain->length = length;
-    chain->steps = (uint8_t)(places - position - 1);
-    chain->is_tail = position + 1 == length;
+    chain->length = length & 15u;
+    chain->steps = chain->log_steps = (uint8_t)(length - position);
+    chain->is_tail = chain->answers = position + 1 == length;
 }
 
 /* Class and partition, as frames and entries have them. */
@@ -244,7 +247,8 @@ struct chain_place {
     uint64_t epoch; /* chain epoch */
     uint64_t begun;
     uint8_t position, length, joined; /* position == length: the joiner */
-    bool read_only;                   /* commits nothing */
+    uint8_t replicas;                 /* that the chain should have */
+    bool read_only, streams;          /* as in struct chain_cold */
     bool leased;                      /* commits only under a lease */
     bool disk;                        /* writes a log, and commits only what all have synced, */
     bool unawaited;                   /* unless this is set (rule 17) */

@@ -44,6 +44,8 @@ void chain_schedule(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction, enum chain_due due)
 {
     set->chain[vnode].due[direction] |= (uint8_t)due;
+    if (direction == CHAIN_DOWN)
+        chain_pend_urgent(set, vnode);
     chain_pend(set, vnode, direction);
 }
 
@@ -90,7 +92,7 @@ void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t 
         .link = {CHAIN_NO_LINK, CHAIN_NO_LINK},
         .pending_next = {CHAIN_NO_ITEM, CHAIN_NO_ITEM},
         .log = chain->log};
-    chain_set_position(chain, 0, 1, 1);
+    chain_set_position(chain, 0, 1);
     cold->history.count = 0;
     cold->unawaited = false;
     cold->fragments_sent = 0;
@@ -122,6 +124,7 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
     cold->blocked_by = 0;
     cold->read_only = cold->is_resting = cold->is_behind = false;
+    cold->streams = cold->lacks_log = false;
     cold->tail_blocks = 0;
     cold->pressure = CHAIN_UNPACED;
     cold->copy = (struct chain_copy){0};
@@ -145,6 +148,18 @@ static uint8_t chain_special_of(const struct chain *chain, const struct chain_pl
     return special;
 }
 
+/* N9: returns for how many later members a vnode leaves log memory free. */
+static uint8_t chain_log_steps(const struct chain_place *place)
+{
+    /* The last share is only for entries that are committed as they come. */
+    if (place->position == place->length)
+        return place->read_only && !place->streams;
+    /* A head's entries may still be there when the missing members have returned. */
+    if (place->position == 0 && place->length < place->replicas)
+        return place->replicas;
+    return (uint8_t)(place->length - place->position);
+}
+
 static void chain_send_sync(struct chain_set *set, uint32_t vnode)
 {
     const uint8_t special = set->chain[vnode].special;
@@ -163,13 +178,15 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     if (set->gates_all && place->position != 0 && place->position < place->length)
         chain->special |= CHAIN_GATED;
     chain->epoch = place->epoch;
-    chain_set_position(
-        chain, place->position, place->length, (uint8_t)(place->length + place->joined));
+    chain_set_position(chain, place->position, place->length);
+    chain->log_steps = chain_log_steps(place);
+    chain->answers = chain_is_tail(chain) && !place->streams;
     chain->link[CHAIN_UP] = place->link[CHAIN_UP];
     chain->link[CHAIN_DOWN] = place->link[CHAIN_DOWN];
     chain->sent = chain->committed;
     cold->begun = place->begun;
     cold->read_only = place->read_only;
+    cold->streams = place->streams;
     cold->unawaited = place->unawaited;
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
@@ -192,7 +209,7 @@ void chain_close(struct chain_set *set, uint32_t vnode)
     chain_forget(set, vnode);
     backlog_end(&set->backlogs, &set->cold[vnode].backlog);
     chain->special = CHAIN_CLOSED;
-    chain_set_position(chain, 1, 1, 1); /* neither head nor tail */
+    chain_set_position(chain, 1, 1); /* neither head nor tail */
     chain->link[CHAIN_UP] = chain->link[CHAIN_DOWN] = CHAIN_NO_LINK;
 }
 
@@ -269,6 +286,6 @@ enum chain_result chain_synced(
     if (chain->sent < log_last(set->log, vnode))
         chain_pend(set, vnode, CHAIN_DOWN);
     if ((chain->special & CHAIN_DISK) != 0)
-        chain_durable_due(set, vnode);
+        chain_pend_urgent(set, vnode);
     return CHAIN_TAKEN;
 }

@@ -14,11 +14,16 @@ void chain_appended_special(struct chain_set *set, uint32_t vnode);
 /* Notes that the last entry begins a new epoch. */
 void chain_note_epoch(struct chain_set *set, uint32_t vnode, uint64_t epoch);
 
+/* For an entry that log_fits has refused: true if it may use the reserve of joiners, and fits. */
+bool chain_reserve_accepts(struct chain_set *set, const struct chain *chain, uint32_t bytes);
+
 /* True if an entry of so many bytes fits the log's memory and the vnode's window. */
 static inline __attribute__((always_inline)) bool chain_log_accepts(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
-    return !log_window_full(set->log, &chain->log) && log_fits(set->log, bytes, chain->steps);
+    return !log_window_full(set->log, &chain->log) &&
+           (TORC_LIKELY(log_fits(set->log, bytes, chain->log_steps)) ||
+               chain_reserve_accepts(set, chain, bytes));
 }
 
 /* Commits the last entry, as a tail does with each one that it has (rule 4, durability memory). */
@@ -127,10 +132,11 @@ uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode);
  * yet, or are kept for a member that restarts. */
 uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t number);
 
-/* Schedules a DURABLE frame for the successor; cancels it; cancels all of a link. */
-void chain_durable_due(struct chain_set *set, uint32_t vnode);
-void chain_durable_cancel(struct chain_set *set, uint32_t vnode);
-void chain_durable_cancel_link(struct chain_set *set, uint32_t link);
+/* Lists the vnode for a frame that lets its successor commit: the one in chain.due, or else
+ * DURABLE. Commits free log memory, so these frames go before all entries, which may wait for it.
+ */
+void chain_pend_urgent(struct chain_set *set, uint32_t vnode);
+void chain_unpend_urgent(struct chain_set *set, uint32_t vnode);
 
 /* Drops entries that wait to be appended. */
 void chain_drop_waiting(struct chain_set *set, uint32_t vnode);

@@ -33,7 +33,7 @@ static inline uint64_t *chain_refuses(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
     if (TORC_LIKELY(chain_log_accepts(set, chain, bytes) &&
-                    log_is_fair(set->log, chain->vnode, bytes, chain->steps)))
+                    log_is_fair(set->log, chain->vnode, bytes, chain->log_steps)))
         return NULL;
     TORC_ASSERT(set->counters != NULL);
     return log_window_full(set->log, &chain->log) ? &set->counters->busy_window

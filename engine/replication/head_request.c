@@ -182,6 +182,9 @@ static bool vnode_session_to_come(
 void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdict verdict,
     const struct vnode_caller *caller, const struct torc_answer *answer)
 {
+    /* N8: the write may have too few copies until the chain is writable. */
+    if (verdict == SESSION_ANSWERED && set->chains.cold[vnode].streams)
+        verdict = SESSION_IN_FLIGHT;
     switch (verdict) {
     case SESSION_IN_FLIGHT: /* the tail will answer; a later retry is answered here */
         COUNT(set->counters->retry_in_flight);

@@ -146,6 +146,13 @@ __attribute__((noinline)) bool log_fits_large(
     return true;
 }
 
+bool log_is_short(const struct log_stream *log, uint32_t steps)
+{
+    TORC_ASSERT(steps < LOG_CLASSES);
+    return log->used + LOG_SMALL_BYTES > log->limit[steps] ||
+           log->pages_used + LOG_LARGE_PAGES > log->large_limit[steps] * LOG_LARGE_PAGES;
+}
+
 bool log_is_fair(const struct log_stream *log, uint32_t vnode, uint32_t bytes, uint32_t steps)
 {
     const uint32_t wanted = log_record_bytes(bytes);

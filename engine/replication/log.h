@@ -58,13 +58,17 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
 static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode);
 
 /*
- * True if an entry of `bytes` fits, at a member with `steps` members behind it, a joiner included.
- * Each step away from the tail lowers the limit by a sixteenth, and at least by one largest entry.
+ * True if an entry of `bytes` fits, at a member that leaves memory for `steps` later ones.
+ * Each step lowers the limit by a sixteenth, and at least by one largest entry.
  * This prevents deadlock (the structured buffer pool of Merlin and Schweitzer, 1980): an entry
- * waits only for memory of entries that are at least as near their tails, and a tail waits for
- * nothing. Small and large entries have separate limits. May move entries.
+ * waits only for memory of entries that are at least as near the end of their chains. A read-only
+ * tail keeps its entries until it has a joiner, so the last share is for joiners (N9). Small and
+ * large entries have separate limits. May move entries.
  */
 static inline bool log_fits(struct log_stream *log, uint32_t bytes, uint32_t steps);
+
+/* True if log_fits would refuse an entry of some size. */
+bool log_is_short(const struct log_stream *log, uint32_t steps);
 
 /*
  * For a head, after log_fits: true if the vnode's large entries take no more than this one leaves

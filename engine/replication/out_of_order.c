@@ -6,6 +6,18 @@
 #include "engine/base/assert.h"
 #include "engine/replication/chain_internal.h"
 
+/*
+ * N9: read-only chains may fill the log, while their repair waits for another chain to lower its
+ * quota or to close a session. Such entries have neither key nor value, and each chain gets one at
+ * a time, so they leave nearly all of the reserve free.
+ */
+__attribute__((noinline, cold)) bool chain_reserve_accepts(
+    struct chain_set *set, const struct chain *chain, uint32_t bytes)
+{
+    return bytes == sizeof(struct wire_entry) && chain->log.last == chain->committed &&
+           log_fits(set->log, bytes, 0);
+}
+
 static void chain_stall(struct chain_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->cold[vnode];
@@ -103,14 +115,14 @@ static bool chain_assembled_right(
 
 /*
  * A complete entry keeps its buffer while it waits for the log, or for an earlier entry. So buffers
- * are structured like the log's memory (log_fits): an entry leaves one for each step to the tail,
+ * are structured like the log's memory (log_fits): an entry leaves one for each of its steps,
  * and one more unless it is the next of its vnode.
  */
 static bool chain_may_assemble(
     const struct chain_set *set, uint32_t vnode, const struct wire_forward_fragment *fragment)
 {
     const uint32_t steps_max = set->fragments.count / ASSEMBLY_SLICES - 2;
-    const uint32_t steps = set->chain[vnode].steps;
+    const uint32_t steps = set->chain[vnode].log_steps;
     const bool is_early = fragment->sequence != log_last(set->log, vnode) + 1;
     return assembly_buffers_behind(&set->fragments, fragment->total) >=
            (steps < steps_max ? steps : steps_max) + is_early;

@@ -59,7 +59,7 @@ static inline __attribute__((always_inline)) void tail_answer(struct vnode_set *
     const struct torc_answer *answer)
 {
     /* An entry that the head made by itself has no client. */
-    if (!chain_is_tail(chain) || entry->client_port == 0)
+    if (!chain->answers || entry->client_port == 0)
         return;
     if (TORC_UNLIKELY(answer->bytes != 0 || answer->status == TORC_STATUS_FULL ||
                       answer->status == TORC_STATUS_BUSY)) {

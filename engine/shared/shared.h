@@ -73,8 +73,9 @@ struct shared_report {
     uint32_t holds; /* as head: blocks that the chain's members may use under its log */
     uint32_t needs; /* as in struct vnode */
     uint64_t
-        refused_free;  /* as tail: 1 + its free bytes when it last answered FULL; 0: it did not */
-    uint32_t headroom; /* blocks of the quota that only draining may use (C11) */
+        refused_free;   /* as tail: 1 + its free bytes when it last answered FULL; 0: it did not */
+    uint32_t headroom;  /* blocks of the quota that only draining may use (C11) */
+    uint64_t lacks_log; /* chain epoch in which it lacked log memory for a repair (N8); 0: none */
 } __attribute__((aligned(64)));
 #define SHARED_NO_PLACE UINT64_MAX
 

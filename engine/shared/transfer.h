@@ -18,6 +18,8 @@
     X(NO_SLOT, no_slot, "the target has no free slot until another replica has left it")           \
     X(NO_MEMORY, no_memory,                                                                        \
         "the target has too little memory until other replicas shrink or leave")                   \
+    X(SESSIONS, sessions, "the target has too little memory for sessions: raise memory.sessions")  \
+    X(LOG_FULL, log_full, "writes in progress fill the target's log: raise its memory.log")        \
     X(DISK_FULL, disk_full, "the target's disk is full: free some space there")                    \
     X(TARGET_BUSY, target_busy, "the target is receiving other replicas")                          \
     X(QUOTA, quota, "the partition has to shrink to its new quota first")                          \
@@ -37,7 +39,7 @@
     X(ORDER, order, "a leader before release 0.3 evens out heads by one copy at a time")           \
     X(NO_REPORT, no_report, "the leader waits for a node to report its memory or its disk")        \
     X(LEADER, leader, "the leader is about to start these copies")                                 \
-    /* of transfers that have begun; nodes send these numbers, so new ones go last */              \
+    /* of transfers that have begun */                                                             \
     X(REFUSED, refused,                                                                            \
         "the target's service refuses the data: compare its version on both nodes")                \
     X(AHEAD, ahead, "the target has writes that the partition lost: torc status says what to do")  \

@@ -174,6 +174,7 @@ enum wire_fact_what {
     WIRE_FACT_HELD_LAST = 36,   /* the number of its copy's last entry */
     WIRE_FACT_HELD_EPOCH = 37,  /* the chain epoch of that entry */
     WIRE_FACT_HELD_COMMIT = 38, /* as KEPT_COMMIT */
+    WIRE_FACT_LOG_FULL = 39,    /* from level 6 on: the sender lacks log memory for a repair (N8) */
     /* Only between nodes that support level 4. `chain_epoch` names the member's attempt. */
     WIRE_FACT_MAY_STOP = 40,    /* the sender stops if that is safe */
     WIRE_FACT_STOP_ANSWER = 41, /* from the leader: `partition` is 0 for yes, or else the reason */

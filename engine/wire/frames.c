@@ -218,7 +218,8 @@ static bool fact_sound(const struct wire_fact *fact)
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||
                fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS ||
                fact->what == WIRE_FACT_KEPT_EPOCH || fact->what == WIRE_FACT_KEPT_COMMIT ||
-               fact->what == WIRE_FACT_SCANNED || fact->what == WIRE_FACT_LARGE) &&
+               fact->what == WIRE_FACT_SCANNED || fact->what == WIRE_FACT_LARGE ||
+               fact->what == WIRE_FACT_LOG_FULL) &&
            fact->suspect == 0 && fact->worker == 0;
 }
 

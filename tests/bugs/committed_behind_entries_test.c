@@ -18,7 +18,7 @@ static void two_ways(struct chain_fixture *fixture)
 {
     fixture_chains(fixture, 2, 0, 2, WINDOW);
     struct chain *tail = &fixture->set.chain[1];
-    chain_set_position(tail, 1, 2, 2);
+    chain_set_position(tail, 1, 2);
     tail->link[CHAIN_DOWN] = CHAIN_NO_LINK;
     tail->link[CHAIN_UP] = LINK_DOWN;
 }
@@ -89,6 +89,26 @@ static void a_lost_commit_number_goes_before_entries_that_were_lost_before_it(vo
     free(fixture.memory);
 }
 
+/* The peer may need either of them before it can commit, and so free memory for the entries. */
+static void sync_and_a_joiners_commit_number_go_before_entries_that_come_again(void **state)
+{
+    (void)state;
+    for (int is_sync = 0; is_sync <= 1; is_sync++) {
+        struct chain_fixture fixture;
+        fixture_chains(&fixture, 2, 0, 2, WINDOW);
+        fixture.set.link[LINK_DOWN].credit_now = 8;
+        for (unsigned i = 0; i < 8; i++)
+            (void)fixture_create(&fixture, 0, 1000);
+        assert_int_equal(fixture_flush(&fixture), 8);
+        fixture.set.link[LINK_DOWN].credit_now = 2;
+        fixture_lose_all(&fixture, LINK_DOWN);
+        chain_schedule(&fixture.set, 1, CHAIN_DOWN, is_sync ? CHAIN_DUE_SYNC : CHAIN_DUE_ADVERTISE);
+        assert_int_equal(fixture_flush(&fixture), 2);
+        assert_int_equal(fixture.seen[0].type, is_sync ? WIRE_FRAME_SYNC : WIRE_FRAME_COMMITTED);
+        free(fixture.memory);
+    }
+}
+
 /* As many entries as a link remembers, all withheld, leave room for commit numbers. */
 static void entries_never_take_all_that_a_link_remembers(void **state)
 {
@@ -96,12 +116,12 @@ static void entries_never_take_all_that_a_link_remembers(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 40, 0, 2, WINDOW);
     struct chain *tail = &fixture.set.chain[1];
-    chain_set_position(tail, 1, 2, 2);
+    chain_set_position(tail, 1, 2);
     tail->link[CHAIN_DOWN] = CHAIN_NO_LINK;
     tail->link[CHAIN_UP] = LINK_DOWN;
     fixture.set.link[LINK_DOWN].credit_now = LINK_WINDOW;
     for (unsigned vnode = 2; vnode < 40; vnode++)
-        for (unsigned i = 0; i < 32; i++)
+        for (unsigned i = 0; i < 30; i++)
             (void)fixture_create(&fixture, vnode, 0);
     while (fixture_flush(&fixture) > 0)
         ;
@@ -124,7 +144,7 @@ static void entries_nearer_their_tail_go_before_others_that_come_again(void **st
     for (unsigned i = 0; i < 16; i++)
         (void)fixture_create(&fixture, 0, 1000);
     assert_int_equal(fixture_flush(&fixture), 2);
-    chain_set_position(&fixture.set.chain[1], 0, 2, 2);
+    chain_set_position(&fixture.set.chain[1], 0, 2);
     (void)fixture_create(&fixture, 1, 20);
     fixture_lose_all(&fixture, LINK_DOWN);
     assert_int_equal(fixture_flush(&fixture), 2);
@@ -139,6 +159,7 @@ TEST_GROUP(committed_behind_entries)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_number_goes_before_new_entries),
+        cmocka_unit_test(sync_and_a_joiners_commit_number_go_before_entries_that_come_again),
         cmocka_unit_test(a_commit_number_goes_before_entries_that_come_again),
         cmocka_unit_test(a_lost_commit_number_goes_before_entries_that_were_lost_before_it),
         cmocka_unit_test(entries_never_take_all_that_a_link_remembers),

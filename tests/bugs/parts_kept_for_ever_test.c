@@ -15,10 +15,10 @@
 
 #define MS TALE_MS
 
-/* The first parts of six entries that are not the next one: a middle withholds more. */
+/* The first parts of five entries that are not the next one: a middle withholds more. */
 static void send_parts(struct world *world, uint64_t number)
 {
-    for (uint64_t i = 0; i < 6; i++) {
+    for (uint64_t i = 0; i < 5; i++) {
         struct forge forge;
         forge_data(&forge, world, 1, 2, number + i);
         struct wire_forward_fragment *part =
@@ -38,10 +38,10 @@ static void parts_that_do_not_move_are_dropped(void **state)
     send_parts(world, 1000);
     assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 0);
     send_parts(world, 2000);
-    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 6);
+    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 5);
     world_run(world, 10000 * MS);
     send_parts(world, 3000);
-    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 6);
+    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 5);
     world_destroy(world);
 }
 

@@ -94,7 +94,7 @@ static void a_full_log_says_busy_and_empties(void **state)
     /* to the last byte of a head's share: it took what fits, and nothing that does not */
     const struct log_stream *log = world_node(world, 1)->worker[0]->vnodes.chains.log;
     uint32_t wanted = log_record_bytes((uint32_t)(sizeof(struct wire_entry) + strlen(key) + 1200));
-    uint64_t share_bytes = log->limit[2];
+    uint64_t share_bytes = log->limit[3]; /* before two members and a joiner */
     assert_int_equal(log->used, (1000 - refused) * (uint64_t)wanted);
     assert_true(log->used <= share_bytes && share_bytes < log->used + wanted);
     /* 1 is in the middle of the chain of partition 2: nearer the tail, it still has room there */

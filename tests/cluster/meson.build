@@ -79,3 +79,5 @@ if cc.has_header('valgrind/callgrind.h')
       suite: ['bench', 'guard'], timeout: 300)
   endif
 endif
+test('cluster-repair', executable('test-repair', 'repair_test.c', dependencies: [cluster_world_dep, group_dep]),
+  args: 'repair', suite: 'cluster', timeout: 120)

@@ -30,6 +30,9 @@ static void a_tail_commits_only_what_is_safe(void **unused)
     CASE(commits() == 9);
     CASE(rig_chain("ADB"), commits() == 0);
     CASE(rig.cold->read_only = true, commits() == 0);
+    THEN(rig.cold->counted = true, rig.cold->joined = 7, commits() == 0);
+    THEN(rig.cold->streams = true, commits() == 7);
+    CASE(rig.cold->read_only = rig.cold->streams = true, commits() == 0);
     CASE(rig.chain->special = CHAIN_GATED, commits() == 0);
     CASE(rig.chains->lease = false, commits() == 9);
     CASE(rig.chains->lease = false, rig.chain->special = CHAIN_LEASED, commits() == 0);

@@ -81,6 +81,28 @@ static void a_former_member_without_a_usable_copy_is_struck_off(void **unused)
     CASE(report(B, WIRE_KEPT_AHEAD, 5), waits());
 }
 
+static void outdate_b(const char *text)
+{
+    set_chain(text);
+    chain->stream = (struct state_stream){.is_on = 1, .outdated = 1};
+    report(B, WHOLE, 6);
+}
+
+static void an_outdated_log_only_confirms_another(void **unused)
+{
+    (void)unused;
+    CASE(outdate_b("a/b"), report(A, WHOLE, 5), takes_with(COMMAND_RESUME_TRUSTED, B));
+    THEN(report(B, WIRE_KEPT_PARTIAL, 6), waits());
+    CASE(outdate_b("a/bc"), report(A, WHOLE, 5), report(C, WHOLE, 5), takes(COMMAND_RESUME));
+    CASE(outdate_b("a/B"), mark_down(A), waits());
+    THEN(continuation_decide(state, 0, &evidence).obstacle == OBSTACLE_ABSENT);
+    THEN(evidence.trusts_sync = evidence.has_waited = true, waits());
+    THEN(chain->dropped.count = 1, evidence.dropped[0] = evidence.holder[B], waits());
+    THEN(chain->flags |= STATE_CHAIN_RESET, takes_with(COMMAND_RESUME, B));
+    CASE(outdate_b("a/B"), report(A, WIRE_KEPT_DAMAGED, 0), waits());
+    THEN(continuation_decide(state, 0, &evidence).obstacle == OBSTACLE_SHORT_LOG);
+}
+
 static void a_cache_starts_empty_when_all_holders_are_down(void **unused)
 {
     (void)unused;
@@ -146,6 +168,7 @@ TEST_GROUP(continuation)
         cmocka_unit_test(a_damaged_log_counts_only_for_commits_that_others_lack),
         cmocka_unit_test(one_log_needs_trust_or_a_reset),
         cmocka_unit_test(a_former_member_without_a_usable_copy_is_struck_off),
+        cmocka_unit_test(an_outdated_log_only_confirms_another),
         cmocka_unit_test(a_cache_starts_empty_when_all_holders_are_down),
         cmocka_unit_test(salvage_waits_for_each_node_that_may_have_a_copy),
         cmocka_unit_test(a_stale_copy_takes_over_if_it_is_the_newest_and_ready),

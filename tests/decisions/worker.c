@@ -57,7 +57,7 @@ void rig_chain(const char *text)
     }
     rig.worker->ring = rig.set->ring = rig.ring = rig_ring(EPOCH, text, NULL);
     const uint8_t length = rig.ring->chain_length[0];
-    chain_set_position(rig.chain, at, length, places);
+    chain_set_position(rig.chain, at, length);
     rig.chain->epoch = EPOCH;
     rig.chain->link[CHAIN_UP] = at > 0 ? slot[at - 1] : CHAIN_NO_LINK;
     rig.chain->link[CHAIN_DOWN] = at + 1 < places ? slot[at + 1] : CHAIN_NO_LINK;

@@ -235,12 +235,13 @@ static void not_at_rest(struct flux *flux)
             printf("p%u node %u: epoch %llu of %llu, place %u of %u + %u, special %x, last %llu "
                    "committed %llu sent %llu, joined %llu%s%s%s, join %u, told %llu\n",
                 p, i, (unsigned long long)chain->epoch, (unsigned long long)flux->chain[p].epoch,
-                chain->position, chain->length, chain->position + chain->steps + 1 - chain->length,
-                chain->special, (unsigned long long)flux_last(flux, i, p),
-                (unsigned long long)chain->committed, (unsigned long long)chain->sent,
-                (unsigned long long)cold->joined, cold->agreed ? " agreed" : "",
-                cold->heard ? " heard" : "", cold->counted ? " counted" : "",
-                worker->vnodes.vnode[vnode].join, (unsigned long long)cold->advertised);
+                chain->position, chain->length,
+                (chain->special & (CHAIN_JOINER | CHAIN_JOINED)) != 0, chain->special,
+                (unsigned long long)flux_last(flux, i, p), (unsigned long long)chain->committed,
+                (unsigned long long)chain->sent, (unsigned long long)cold->joined,
+                cold->agreed ? " agreed" : "", cold->heard ? " heard" : "",
+                cold->counted ? " counted" : "", worker->vnodes.vnode[vnode].join,
+                (unsigned long long)cold->advertised);
         }
     for (unsigned i = 0; i < FLUX_CLIENTS; i++)
         if (flux->client[i].busy)

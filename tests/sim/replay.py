@@ -116,7 +116,7 @@ def check_refuse(sim):
     for arguments in (["--sed", "1"], ["--seed", "x"], ["--seed", "-1"], ["--seeds", "0"],
                       ["--nodes", "0"], ["--nodes", "10"], ["--minutes", "0"],
                       ["--expect", "crash,luck"], ["--expect", ""], ["--disk", "--memory"],
-                      ["--known", "luck"], ["--shipped", "--varied"], ["--nodes", "2", "--shipped"],
+                      ["--shipped", "--varied"], ["--nodes", "2", "--shipped"],
                       ["--minutes", "soon"], ["--no-such-option"], ["--seed", "1", "more"]):
         done = run(sim, *arguments)
         named = arguments[-1] in done.stderr or arguments[0].lstrip("-") in done.stderr

@@ -48,9 +48,6 @@ static const struct {
     FEATURE(shipped), FEATURE(pair), FEATURE(varied)};
 #define FEATURES (sizeof features / sizeof *features)
 
-#define KNOWN_FAULT_NAME(name, text) #name,
-static const char *const known_names[KNOWN_FAULTS] = {"", KNOWN_FAULT_LIST(KNOWN_FAULT_NAME)};
-
 /* The run in progress, for the message if it ends the process. */
 static struct {
     uint64_t seed;
@@ -72,7 +69,6 @@ static void usage(FILE *out)
         "  --shipped     the settings and timers of a new cluster; else in half of the worlds\n"
         "  --pair        those of a pair with a witness; else in a tenth of the worlds\n"
         "  --varied      drawn settings and short timers, as in the other worlds\n"
-        "  --known NAME  show a fault that is not fixed yet; tests/sim/faults/known.h lists them\n"
         "  --disk        the data begins on disk\n"
         "  --memory      the data begins in memory\n"
         "  --scans       another client scans all buckets, again and again\n"
@@ -236,8 +232,6 @@ static void note_running(uint64_t seed, const struct options *options)
     for (size_t i = 0; i < FEATURES; i++)
         if (*((const char *)&options->run.plan + features[i].offset) != 0)
             fprintf(line, " --%s", features[i].name);
-    if (options->run.plan.known != KNOWN_NONE)
-        fprintf(line, " --known %s", known_names[options->run.plan.known]);
     if (options->protect != NULL)
         fprintf(line, " --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
@@ -389,7 +383,6 @@ enum {
     OPTION_BENCHMARK,
     OPTION_HISTORY,
     OPTION_PROTECT,
-    OPTION_KNOWN,
     OPTION_HELP,
     OPTION_FEATURE = 256 /* and its index */
 };
@@ -430,17 +423,6 @@ static int take_expect(struct options *options, const char *text)
         text += bytes;
     } while (*text++ == ',');
     return 0;
-}
-
-static int take_known(struct options *options, const char *text)
-{
-    for (enum known_fault i = KNOWN_NONE + 1; i < KNOWN_FAULTS; i++) {
-        if (strcmp(text, known_names[i]) == 0) {
-            options->run.plan.known = i;
-            return 0;
-        }
-    }
-    return bad("--known", "a name from tests/sim/faults/known.h is wanted");
 }
 
 static int take_option(struct options *options, int option, const char *text)
@@ -484,8 +466,6 @@ static int take_option(struct options *options, int option, const char *text)
         return 0;
     case OPTION_PROTECT:
         return take_protect(options, text);
-    case OPTION_KNOWN:
-        return take_known(options, text);
     case OPTION_HELP:
         usage(stdout);
         exit(0);
@@ -510,7 +490,7 @@ int main(int argc, char **argv)
         {"trace", 0, NULL, OPTION_TRACE}, {"json", 0, NULL, OPTION_JSON},
         {"joins", 0, NULL, OPTION_JOINS}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
         {"history", 1, NULL, OPTION_HISTORY}, {"protect", 1, NULL, OPTION_PROTECT},
-        {"known", 1, NULL, OPTION_KNOWN}, {"help", 0, NULL, OPTION_HELP}};
+        {"help", 0, NULL, OPTION_HELP}};
     for (size_t i = 0; i < FEATURES; i++)
         longs[OPTION_HELP + i] =
             (struct option){features[i].name, 0, NULL, OPTION_FEATURE + (int)i};
@@ -530,9 +510,9 @@ int main(int argc, char **argv)
     if (options.run.plan.disk && options.run.plan.memory)
         return bad("--memory", "it excludes --disk");
     const struct plan_options *plan = &options.run.plan;
-    const bool is_shipped = plan->shipped || plan->pair || plan->known != KNOWN_NONE;
+    const bool is_shipped = plan->shipped || plan->pair;
     if (is_shipped && plan->varied)
-        return bad("--varied", "it excludes --shipped, --pair and --known");
+        return bad("--varied", "it excludes --shipped and --pair");
     if (is_shipped && plan->nodes != 0 && (plan->nodes < 3 || (plan->pair && plan->nodes > 3)))
         return bad("--nodes", "a pair has 3 nodes, and the shipped settings need at least 3");
     base_assert_handler_set(on_assertion);

@@ -24,6 +24,7 @@ struct chain_report {
         gave_up_ns;     /* when its leaver reported that it has given the chain up; 0: it has not */
     uint16_t leaver;    /* that member's slot */
     uint16_t differs;   /* 1 + the slot of a member whose replica differs; 0: none */
+    uint16_t lacks_log; /* likewise, of one that lacks log memory for a repair */
     bool has_caught_up; /* its joiner has, says the tail */
     bool is_drained;    /* it is paused, and its head has committed all entries */
 };

@@ -160,7 +160,20 @@ struct circumstances {
     bool rests;         /* the plan has no step to take */
     bool isolated;      /* some member is isolated */
     uint64_t no_memory; /* a bit for each class: the members have too little for all replicas */
+    const struct plan_chain *target; /* of each chain; NULL: this node has no plan */
 };
+
+/* True if a member is up that the plan wants in the chain. */
+static bool has_next_member(
+    const struct state *state, uint32_t place, const struct circumstances *now)
+{
+    for (unsigned i = 0; now->target != NULL && i < now->target[place].length; i++) {
+        const uint16_t slot = now->target[place].member[i];
+        if (state_is_usable(&state->member[slot]) && state_position(state, place, slot) < 0)
+            return true;
+    }
+    return false;
+}
 
 /*
  * Why a chain is not as it should be, and whom that concerns. NULL: it is, or, unless the plan
@@ -196,10 +209,11 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     const struct ring_class *class = state_class_of(state, partition);
     const bool no_memory = (now->no_memory >> class->number & 1) != 0;
     if (chain->length < class->replicas)
-        return state_transfers_paused(state) ? "paused"
-               : now->isolated               ? "severed"
-               : no_memory                   ? "no_memory"
-                                             : "no_member_free";
+        return state_transfers_paused(state)            ? "paused"
+               : now->isolated                          ? "severed"
+               : no_memory                              ? "no_memory"
+               : has_next_member(state, partition, now) ? "queued"
+                                                        : "no_member_free";
     *member = chain_drains(state, partition);
     return now->rests && *member != STATE_NO_SLOT ? "cannot_leave" : NULL;
 }
@@ -379,6 +393,7 @@ static void status_chains(struct membership *m, struct text *text)
                                                leader_plan_is_done(m) &&
                                                !state_transfers_paused(state),
         .isolated = any_isolated(state),
+        .target = m->leader.leading && m->plan.target_members != 0 ? m->plan.target : NULL,
         .no_memory = !m->leader.leading ? 0
                      : all_lack         ? UINT64_MAX
                                         : m->capacity.unfit};

@@ -3,6 +3,7 @@
  * How far a join has got, and what it waits for, as its tail or its joiner sees it. This is only
  * for operators, and changes no vnode.
  */
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 #define STATE_TRIES 3u /* a joiner that began again so often is outrun by writes */
@@ -23,10 +24,14 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
         out.progress += chain->applied;
         if (state->durable && (!cold->durable || cold->own_durable < chain->log.last))
             out.awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
+        else if (log_is_short(set->chains.log, chain->log_steps))
+            out.awaits = TRANSFER_LOG_FULL;
         else if (link->in_flight > 0 || link->backoff > 0)
             out.awaits = TRANSFER_NO_ANSWER;
     } else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY) {
         out.awaits = TRANSFER_CLEARING;
+    } else if (cold->tail_blocks == RESERVE_NEVER) {
+        out.why = TRANSFER_SESSIONS;
     } else if (cold->blocked_by != TRANSFER_MOVES) {
         out.why = cold->blocked_by;
     } else if (!fetches || fetch->asked_ns != 0) {
@@ -57,6 +62,8 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
         .progress = cold->reported ? UINT64_MAX : (is_ready ? has : 0) + cold->heard,
         .why = cold->blocked_by};
     out.writers = join_exempts_writers(set, vnode) ? WRITERS_EXEMPT : cold->copy.writers;
+    if (cold->read_only && !cold->is_resting) /* M9: a member lacks entries of the head */
+        out.why = TRANSFER_CHAIN_WAITS;
     if (cold->reported)
         out.awaits = TRANSFER_PROMOTION;
     else if (cold->agreed && cold->heard && !is_ready)

@@ -181,6 +181,8 @@ static void join_failed(struct vnode_set *set, const struct vnode_fetch *fetch, 
     const uint8_t tries = state->join_tries;
     join_decline(set, vnode, fetch->snapshot);
     COUNT_ADD(set->counters->copies_displaced, fetch->has_copy && !vnode_is_whole(state));
+    if (!vnode_is_whole(state))
+        (void)stale_may_replace(set, vnode); /* if it was a holder (N8), it is to be struck off */
     join_anew(set, vnode);
     state->join_tries = tries; /* they count how often it fell behind */
     state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
@@ -383,7 +385,10 @@ enum chain_result vnode_join_agreed(
     if (state->join != VNODE_JOIN_ASK)
         return CHAIN_TAKEN; /* a repetition */
     const bool log = agreed->verdict == WIRE_JOIN_LOG;
-    if ((!log || vnode_has_former_quota(set, vnode)) && !stale_may_replace(set, vnode))
+    /* N8: a stream has passed the end of this log, so the snapshot has all that a holder has. */
+    const bool is_passed = cold->streams && agreed->number > chain->log.last;
+    if ((!log || vnode_has_former_quota(set, vnode)) && !is_passed &&
+        !stale_may_replace(set, vnode))
         return CHAIN_TAKEN;
     /* Q7: the entries that the joiner lacks were written under its former quota. */
     const bool lacks_memory =
@@ -546,6 +551,8 @@ static void fetch_lacks_memory(struct vnode_set *set, struct vnode_fetch *fetch)
         join_failed(set, fetch, -TORC_ENOMEM);
         return;
     }
+    if (!stale_may_replace(set, fetch->vnode))
+        return; /* a holder's copy makes way only once the leader has struck it off */
     COUNT(set->counters->copies_displaced);
     fetch->has_copy = false;
     fetch_replace(set, fetch);

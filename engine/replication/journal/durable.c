@@ -49,50 +49,13 @@ uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t numb
 
 /* ---- DURABLE frames ---- */
 
-void chain_durable_due(struct chain_set *set, uint32_t vnode)
-{
-    struct chain_cold *cold = &set->cold[vnode];
-    const uint32_t number = set->chain[vnode].link[CHAIN_DOWN];
-    struct link *link = &set->link[number];
-    if (cold->durable_due)
-        return;
-    cold->durable_due = true;
-    cold->durable_due_next =
-        (link->pending_ranks & LINK_DURABLE_DUE) != 0 ? link->durable_due_first : CHAIN_NO_ITEM;
-    link->durable_due_first = vnode;
-    link->pending_ranks |= LINK_DURABLE_DUE;
-    chain_activate(set, number);
-}
-
-void chain_durable_cancel(struct chain_set *set, uint32_t vnode)
-{
-    struct chain_cold *cold = &set->cold[vnode];
-    if (!cold->durable_due)
-        return;
-    struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
-    uint32_t *place = &link->durable_due_first;
-    while (*place != vnode)
-        place = &set->cold[*place].durable_due_next;
-    *place = cold->durable_due_next;
-    cold->durable_due = false;
-    if (link->durable_due_first == CHAIN_NO_ITEM)
-        link->pending_ranks &= ~LINK_DURABLE_DUE;
-}
-
-void chain_durable_cancel_link(struct chain_set *set, uint32_t number)
-{
-    struct link *link = &set->link[number];
-    while ((link->pending_ranks & LINK_DURABLE_DUE) != 0)
-        chain_durable_cancel(set, link->durable_due_first);
-}
-
 /* The number that this member and all before it have synced may have grown. */
 static void chain_durable_grew(struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
     const uint8_t silent = CHAIN_UNSYNCED | CHAIN_JOINED | CHAIN_JOINER | CHAIN_CLOSED;
     if (chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && (chain->special & silent) == 0)
-        chain_durable_due(set, vnode);
+        chain_pend_urgent(set, vnode);
     chain_commit(set, vnode);
 }
 

@@ -30,7 +30,7 @@ uint32_t vnode_restore_begin(
     set->vnode[vnode].empty = false;
     chain->applied = chain->committed = chain->sent = base->number;
     chain->special = CHAIN_CLOSED;
-    chain_set_position(chain, 0, 2, 2); /* as a head, since a tail would answer clients */
+    chain_set_position(chain, 0, 2); /* as a head, since a tail would answer clients */
     chain->epoch = base->epoch;
     set->chains.cold[vnode].begun = base->begun;
     log_begin(set->chains.log, vnode, base->number);

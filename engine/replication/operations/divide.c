@@ -80,7 +80,7 @@ bool vnode_division_prepare(struct vnode_set *set)
         return false;
     set->vnode[child].use = VNODE_HEIR;
     set->chains.chain[child].special = CHAIN_CLOSED;
-    chain_set_position(&set->chains.chain[child], 0, 2, 2);
+    chain_set_position(&set->chains.chain[child], 0, 2);
     vnode_limits_rest(set, child);
     division->step = VNODE_DIVISION_READY;
     division->parent = parent;

@@ -34,7 +34,7 @@ static bool pause_head(struct vnode_set *set, uint32_t vnode)
         return false;
     if (handover != MACHINE_HANDOVER_NOW)
         return false;
-    TORC_ASSERT(chain->steps + 1 == chain->length); /* no joiner, so the report has one meaning */
+    TORC_ASSERT(set->ring->joined[set->vnode[vnode].place] == 0); /* the report has one meaning */
     set->chains.cold[vnode].reported = true;
     vnode_report(set, vnode);
     return true;

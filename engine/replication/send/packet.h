@@ -147,10 +147,8 @@ enum chain_fill chain_put_number(
 
 /* Adds all that is due upstream: SYNCED, and the commit index or a joiner's acknowledgement. */
 enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode);
-/* Adds what is due downstream beside entries: SYNC, or the commit index for a joiner. */
-enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode);
-/* Adds the DURABLE frames that are due. They go first, since they may free the peer's memory. */
-enum chain_fill chain_put_durable_due(struct chain_packet *packet);
+/* Adds the frames of chain_pend_urgent. */
+enum chain_fill chain_put_urgent(struct chain_packet *packet);
 /* Adds the remaining fragments of an entry that fits no packet. */
 enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry);

@@ -24,6 +24,36 @@ __attribute__((noinline)) void chain_pend(
         chain_hurry(set, &set->chain[vnode]);
 }
 
+void chain_pend_urgent(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->cold[vnode];
+    const uint32_t number = set->chain[vnode].link[CHAIN_DOWN];
+    struct link *link = &set->link[number];
+    if (cold->is_urgent)
+        return;
+    cold->is_urgent = true;
+    cold->urgent_next =
+        (link->pending_ranks & LINK_URGENT) != 0 ? link->urgent_first : CHAIN_NO_ITEM;
+    link->urgent_first = vnode;
+    link->pending_ranks |= LINK_URGENT;
+    chain_activate(set, number);
+}
+
+void chain_unpend_urgent(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->cold[vnode];
+    if (!cold->is_urgent)
+        return;
+    struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
+    uint32_t *place = &link->urgent_first;
+    while (*place != vnode)
+        place = &set->cold[*place].urgent_next;
+    *place = cold->urgent_next;
+    cold->is_urgent = false;
+    if (link->urgent_first == CHAIN_NO_ITEM)
+        link->pending_ranks &= ~LINK_URGENT;
+}
+
 /* Takes one item out of its link's list. Call it before the vnode's position changes. */
 static void chain_unpend_item(struct chain_set *set, uint32_t vnode, enum chain_direction direction)
 {
@@ -44,13 +74,14 @@ void chain_unpend(struct chain_set *set, uint32_t vnode)
     for (uint32_t direction = 0; direction < 2; direction++)
         if (set->chain[vnode].pending[direction])
             chain_unpend_item(set, vnode, (enum chain_direction)direction);
-    chain_durable_cancel(set, vnode);
+    chain_unpend_urgent(set, vnode);
 }
 
 void chain_unpend_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    chain_durable_cancel_link(set, number);
+    while ((link->pending_ranks & LINK_URGENT) != 0)
+        chain_unpend_urgent(set, link->urgent_first);
     while (link->pending_ranks != 0) {
         const uint32_t rank = (uint32_t)__builtin_ctz(link->pending_ranks);
         const uint32_t item = link->pending_first[rank];

@@ -7,9 +7,9 @@
  *
  * chain_flush fills packets peer by peer, to the MTU or until nothing is left: first the
  * acknowledgement, then rank by rank the lost frames and the new ones. Rank 0 has commit indexes,
- * and the others have entries by their steps to the tail. This order prevents a deadlock when the
- * peer lacks memory: commit indexes free some, and it has reserved some for entries that are nearer
- * their tail (log_fits).
+ * SYNC and DURABLE, and the others have entries by their steps to the tail. This order prevents a
+ * deadlock when the peer lacks memory: commit indexes free some, and it has reserved some for
+ * entries that are nearer their tail (log_fits).
  */
 #include <string.h>
 
@@ -93,9 +93,6 @@ static __attribute__((noinline)) enum chain_fill chain_put_item(
     struct chain *chain = &packet->set->chain[vnode];
     if (item % 2 == CHAIN_UP)
         return chain_put_up(packet, vnode);
-    if (TORC_UNLIKELY(chain->due[CHAIN_DOWN] != 0) &&
-        chain_put_due(packet, vnode) == CHAIN_PACKET_FULL)
-        return CHAIN_PACKET_FULL;
     return TORC_LIKELY(chain_sends(packet->set, vnode)) ? chain_put_new(packet, vnode, chain)
                                                         : CHAIN_DONE;
 }
@@ -157,7 +154,7 @@ static __attribute__((noinline)) enum chain_fill chain_put_pending(
 static uint32_t chain_next_rank(const struct link *link, uint32_t from)
 {
     uint32_t lost = link_resend_rank(link);
-    uint32_t pending = (link->pending_ranks & ~LINK_DURABLE_DUE) >> from;
+    uint32_t pending = (link->pending_ranks & ~LINK_URGENT) >> from;
     uint32_t first = pending != 0 ? from + (uint32_t)__builtin_ctz(pending) : LINK_RANKS;
     return lost >= from && lost < first ? lost : first;
 }
@@ -165,8 +162,8 @@ static uint32_t chain_next_rank(const struct link *link, uint32_t from)
 static void chain_fill_packet(struct chain_packet *packet)
 {
     struct link *link = packet->link;
-    if (TORC_UNLIKELY((link->pending_ranks & LINK_DURABLE_DUE) != 0) && link_may_note(link, 0) &&
-        chain_put_durable_due(packet) == CHAIN_PACKET_FULL)
+    if (TORC_UNLIKELY((link->pending_ranks & LINK_URGENT) != 0) && link_may_note(link, 0) &&
+        chain_put_urgent(packet) == CHAIN_PACKET_FULL)
         return;
     packet->rank = chain_next_rank(link, 0);
     while (packet->rank < LINK_RANKS) {
@@ -186,11 +183,11 @@ static bool chain_link_wants(const struct link *link)
     return link->pending_ranks != 0 || link_resend_any(link);
 }
 
-/* Returns the lowest pending rank. DURABLE frames count as rank 0. */
+/* Returns the lowest pending rank. Urgent frames count as rank 0. */
 static uint32_t chain_first_rank(const struct link *link)
 {
-    return link->pending_ranks == LINK_DURABLE_DUE ? 0
-                                                   : (uint32_t)__builtin_ctz(link->pending_ranks);
+    return (link->pending_ranks & LINK_URGENT) != 0 ? 0
+                                                    : (uint32_t)__builtin_ctz(link->pending_ranks);
 }
 
 /* True if chain_fill_packet would add anything. */

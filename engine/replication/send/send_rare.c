@@ -100,19 +100,7 @@ static enum chain_fill chain_put_durable(struct chain_packet *packet, uint32_t v
     return CHAIN_DONE;
 }
 
-enum chain_fill chain_put_durable_due(struct chain_packet *packet)
-{
-    struct chain_set *set = packet->set;
-    uint32_t vnode;
-    while ((vnode = packet->link->durable_due_first) != CHAIN_NO_ITEM) {
-        if (chain_put_durable(packet, vnode) == CHAIN_PACKET_FULL)
-            return CHAIN_PACKET_FULL;
-        chain_durable_cancel(set, vnode);
-    }
-    return CHAIN_DONE;
-}
-
-enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
+static enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
 {
     struct chain *chain = &packet->set->chain[vnode];
     if ((chain->due[CHAIN_DOWN] & CHAIN_DUE_SYNC) != 0) {
@@ -130,6 +118,23 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
         if (chain_put_number(packet, vnode, LINK_FRAME_ADVERTISED) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
         chain->due[CHAIN_DOWN] &= (uint8_t)~CHAIN_DUE_ADVERTISE;
+    }
+    return CHAIN_DONE;
+}
+
+enum chain_fill chain_put_urgent(struct chain_packet *packet)
+{
+    struct chain_set *set = packet->set;
+    uint32_t vnode;
+    while ((vnode = packet->link->urgent_first) != CHAIN_NO_ITEM) {
+        const struct chain *chain = &set->chain[vnode];
+        if (TORC_UNLIKELY(chain->due[CHAIN_DOWN] != 0) &&
+            chain_put_due(packet, vnode) == CHAIN_PACKET_FULL)
+            return CHAIN_PACKET_FULL;
+        if ((chain->special & (CHAIN_DISK | CHAIN_UNSYNCED | CHAIN_JOINED)) == CHAIN_DISK &&
+            chain_put_durable(packet, vnode) == CHAIN_PACKET_FULL)
+            return CHAIN_PACKET_FULL;
+        chain_unpend_urgent(set, vnode);
     }
     return CHAIN_DONE;
 }

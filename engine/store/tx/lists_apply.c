@@ -200,7 +200,8 @@ static void apply_for_resolver(
     execute(set, vnode, entry, &outcome);
     if (!chain_is_tail(&set->chains.chain[vnode]))
         return;
-    resolver_reply(set, entry, &outcome);
+    if (set->chains.chain[vnode].answers)
+        resolver_reply(set, entry, &outcome);
     count(set, vnode, &entry->request, &outcome);
 }
 
@@ -215,7 +216,7 @@ void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry 
     apply_once(set, vnode, entry, &answer);
     if (entry->request.argument != 0)
         write_results_release_unfilled(&set->machine->lists->of_writes, name_of(entry));
-    if (answer.status == TORC_STATUS_OK && chain_is_tail(chain) && entry->client_port != 0) {
+    if (answer.status == TORC_STATUS_OK && chain->answers && entry->client_port != 0) {
         const struct vnode_caller caller = vnode_caller_of_entry(entry);
         lists_reply(set, vnode, &caller, &answer);
     } else {

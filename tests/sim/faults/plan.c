@@ -230,7 +230,6 @@ static struct plan draw_all(uint64_t seed, const struct plan_options *options)
     struct prng prng = {seed};
     struct plan plan = {.seed = seed, .world = {.seed = prng_next(&prng)}};
     plan.kind = plan_kind_of(seed, options);
-    plan.known = options->known;
     plan.length_ns = options->minutes_ns > 0 ? options->minutes_ns : 60 * S;
     if (is_rough(seed, options)) {
         draw_rough(&prng, &plan, options);

@@ -6,7 +6,6 @@
 #define TESTS_SIM_FAULTS_PLAN_H
 
 #include "tests/harness/world.h"
-#include "tests/sim/faults/known.h"
 
 #define PLAN_BUCKETS 3u
 
@@ -42,7 +41,6 @@ struct plan {
     uint64_t seed;
     enum plan_kind kind;
     enum plan_scene scene;
-    enum known_fault known; /* that the run is to show */
     struct world_config world;
     uint64_t length_ns;        /* of the run, before everything heals */
     uint64_t storm_ns, gap_ns; /* they alternate: weather.h */
@@ -117,7 +115,6 @@ struct plan {
 struct plan_options {
     unsigned nodes;
     uint64_t minutes_ns;
-    enum known_fault known;
     bool shipped, pair, varied; /* enum plan_kind */
     bool disk, memory;          /* the durability with which the cluster begins */
     int protect;       /* enum seal_mode, PLAN_UNSIGNED, or PLAN_KEY_FILES that change; 0: drawn */
@@ -169,11 +166,6 @@ uint64_t plan_data_away_ns(const struct plan *plan);
 uint64_t plan_beat_ns(const struct plan *plan);
 /* Where timers are long, workloads make their pauses so many times as long. */
 unsigned plan_leisure(const struct plan *plan);
-
-static inline bool plan_shows(const struct plan *plan, enum known_fault fault)
-{
-    return plan->known == fault;
-}
 
 enum plan_kind plan_kind_of(uint64_t seed, const struct plan_options *options);
 /* Gives a world of plan_draw_live the shipped settings. */

@@ -30,7 +30,7 @@ enum plan_kind plan_kind_of(uint64_t seed, const struct plan_options *options)
 {
     if (options->pair)
         return PLAN_PAIR;
-    if (options->shipped || options->known != KNOWN_NONE)
+    if (options->shipped)
         return PLAN_SHIPPED;
     if (needs_varied(options))
         return PLAN_VARIED;

@@ -25,16 +25,11 @@ static void plan_full_logs(struct plan *plan)
 
 void scenes_draw(struct plan *plan)
 {
-    static const enum plan_scene scene_of[KNOWN_FAULTS] = {[KNOWN_full_logs] = SCENE_FULL_LOGS};
     struct prng prng = {plan->seed ^ 0x5ce9e5ull};
     if (plan->kind == PLAN_VARIED || !plan_is_on_disk(plan) || plan->recovers || plan->settings)
         return;
     if (prng_below(&prng, 2) == 0)
         plan->scene = (enum plan_scene)(1 + prng_below(&prng, SCENES - 1));
-    if (plan->known != KNOWN_NONE)
-        plan->scene = scene_of[plan->known];
-    if (plan->scene == SCENE_FULL_LOGS && !plan_shows(plan, KNOWN_full_logs))
-        plan->scene = SCENE_NONE;
     if (plan->scene == SCENE_FULL_LOGS)
         plan_full_logs(plan);
 }

@@ -327,6 +327,7 @@ static const struct cli_item chain_whys[] = {
     {"split_needs_member", "was being split when a node failed, and needs its copy for "
                            "min_members: start that node, or remove it if it is lost"},
     {"joining", "a replica is being copied to a node: see torc transfers"},
+    {"queued", "waits until its copy to a node can begin: torc transfers says why"},
     {"lagging", "writes go on without a node until it keeps up again: see above"},
     {"leaving", "a replica is leaving a node"},
     {"severed", "a node that should hold a replica is isolated: see above"},

@@ -81,7 +81,7 @@ static void estimate_with(unsigned members, unsigned workers, const char *partit
     /* Beside its block, its driver and page tables, the program must keep enough to run. It needs
      * 16 MiB. The rest pays for what each partition has grown by, so that no store has to shrink.
      */
-    const uint64_t grown = UINT64_C(256) * engine.places_max;
+    const uint64_t grown = UINT64_C(272) * engine.places_max;
     const uint64_t program = (grown < 8 * MIB ? 24 * MIB - grown : 16 * MIB) + workers * MIB / 8;
     assert_in_range(estimate.total_bytes, estimate.bytes + program, total_mib * MIB);
 }

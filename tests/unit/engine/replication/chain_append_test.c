@@ -117,7 +117,7 @@ static void a_chain_that_does_not_commit_leaves_half_of_the_pages(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 2, 0, 2, 1024);
     const uint32_t first = create_until_refused(&fixture, 0);
-    assert_in_range(first, 380, 390); /* of 12 KiB each, in 9 MiB */
+    assert_in_range(first, 338, 348); /* of 12 KiB each, in 8 MiB */
     assert_in_range(create_until_refused(&fixture, 1), first / 2 - 1, first / 2 + 1);
     free(fixture.memory);
 }
@@ -128,7 +128,7 @@ static void a_log_for_older_releases_has_one_large_entry_per_slot(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 0, 2, 1024);
     log_limit_count(fixture.set.log, true);
-    assert_int_equal(create_until_refused(&fixture, 0), LOG_CLASSES - 1);
+    assert_int_equal(create_until_refused(&fixture, 0), LOG_CLASSES - 2);
     free(fixture.memory);
 }
 

@@ -85,7 +85,7 @@ static inline void fixture_chains(struct chain_fixture *fixture, uint32_t vnodes
         struct chain *chain = &set->chain[i];
         chain_init(set, i, 0, (uint16_t)(100 + i));
         chain->epoch = CHAINS_EPOCH;
-        chain_set_position(chain, position, length, length);
+        chain_set_position(chain, position, length);
         chain->link[CHAIN_DOWN] = position + 1 < length ? LINK_DOWN : CHAIN_NO_LINK;
         chain->link[CHAIN_UP] = position > 0 ? LINK_UP : CHAIN_NO_LINK;
     }
@@ -204,7 +204,7 @@ static inline void fixture_see(struct chain_fixture *fixture, const struct torc_
         seen->sequence = part->sequence;
         seen->total = part->total;
         seen->offset = part->offset;
-    } else {
+    } else if (frame->type != WIRE_FRAME_SYNC) {
         const struct wire_committed *committed = (const struct wire_committed *)frame;
         assert_int_equal(frame->type, WIRE_FRAME_COMMITTED);
         seen->sequence = committed->sequence;

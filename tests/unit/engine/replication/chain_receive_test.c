@@ -131,7 +131,7 @@ static void a_tail_keeps_nothing_of_an_entry_that_it_commits_as_it_comes(void **
     fixture.set.chain[0].special = CHAIN_JOINED;
     assert_false(passes(&fixture, LINK_UP, 5)); /* the joiner may need it again */
     fixture.set.chain[0].special = 0;
-    chain_set_position(&fixture.set.chain[0], 1, 3, 3);
+    chain_set_position(&fixture.set.chain[0], 1, 3);
     assert_false(passes(&fixture, LINK_UP, 5)); /* so may the successor */
     free(fixture.memory);
 }
@@ -303,13 +303,14 @@ static void the_entry_before_it_lets_a_large_one_follow(void **state)
     free(fixture.memory);
 }
 
-/* Else large entries could wait for one that finds no place itself. */
+/* Else large entries could wait for one that finds no place itself. A tail leaves one more for
+ * joiners. */
 static void the_last_assembly_is_for_an_entry_that_is_next(void **state)
 {
     (void)state;
     struct chain_fixture fixture;
     fixture_chains(&fixture, 2, 2, 3, CHAINS_WINDOW);
-    for (uint64_t i = 0; i < (CHAINS_PARTS - 1) * ASSEMBLY_SLICES; i++)
+    for (uint64_t i = 0; i < (CHAINS_PARTS - 2) * ASSEMBLY_SLICES; i++)
         assert_int_equal(
             fixture_forward_fragment(&fixture, 0, fixture_entry(0, 3 + i, LARGE), 0), CHAIN_TAKEN);
     assert_int_equal(
@@ -436,7 +437,7 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
 static uint64_t fill_large(struct chain_fixture *fixture, uint32_t vnode)
 {
     uint64_t sequence = 1;
-    for (; log_fits(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1); sequence++) {
+    for (; log_fits(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 2); sequence++) {
         const struct wire_entry *entry = fixture_entry(vnode, sequence, TORC_VALUE_BYTES_MAX);
         for (uint32_t part = 0; part < fixture_fragments(entry); part++)
             assert_int_equal(fixture_forward_fragment(fixture, vnode, entry, part), CHAIN_TAKEN);

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Read-only chains that stream their entries to a joiner (N8 in docs/internals/repair.md).
+ *
+ * Such a chain commits what its joiner has, but acknowledges none of it. So all its holders still
+ * have every acknowledged write. The other former members are outdated, though: a read may have
+ * returned a write that they lack. To resume from them alone therefore counts as a loss.
+ */
+#include "engine/cluster/state_internal.h"
+
+bool state_may_stream(const struct state *state, uint32_t place, uint16_t slot)
+{
+    const struct state_chain *chain = &state->chain[place];
+    /* A split needs all its former members (D14). It gets the memory that other chains free. */
+    if (state->level < LEVEL_0_6 || !state_is_read_only(state, place) ||
+        state_is_halving(state, place) || state_full_up(state, place) == 0)
+        return false;
+    if (state_is_joiner(state, place, slot))
+        return chain->stream.is_on == 0;
+    return chain->joined != 0 && state_position(state, place, slot) > 0;
+}
+
+bool state_apply_stream(struct state *state, uint32_t place, uint16_t slot)
+{
+    if (!state_may_stream(state, place, slot))
+        return false;
+    if (state_is_joiner(state, place, slot))
+        state->chain[place].stream.is_on = 1;
+    else
+        state_holder_leaves(state, place, state_position(state, place, slot));
+    return true;
+}
+
+bool state_is_outdated(const struct state *state, uint32_t place, uint16_t slot)
+{
+    for (unsigned i = 0; i < state_holders_of(state, place); i++)
+        if (state_holder(state, place, i).slot == slot)
+            return state_holder(state, place, i).is_outdated;
+    return false;
+}
+
+/* N7: true if the chain's on_loss waits for no holder, apart from outdated ones. */
+static bool accepts_outdated(const struct state *state, uint32_t place)
+{
+    const uint8_t on_loss = state_on_loss(state, place);
+    for (unsigned i = 0; i < state_holders_of(state, place); i++) {
+        const struct state_holder holder = state_holder(state, place, i);
+        const bool is_awaited =
+            on_loss != RING_ON_LOSS_EMPTY || state->member[holder.slot].state == STATE_UP;
+        if (!holder.is_outdated && is_awaited)
+            return false;
+    }
+    return on_loss != RING_ON_LOSS_WAIT && state_is_resumable(state, place);
+}
+
+void state_follow_stream(struct state *state, uint32_t place, struct state_result *result)
+{
+    struct state_chain *chain = &state->chain[place];
+    TORC_ASSERT(chain->stream.is_on != 0);
+    if (!state_is_read_only(state, place)) {
+        chain->stream = (struct state_stream){0};
+        return;
+    }
+    for (unsigned i = 0; i < chain->former.count && chain->joined != 0; i++)
+        if (!state_is_joiner(state, place, chain->former.slot[i]))
+            chain->stream.outdated |= (uint8_t)(1u << i);
+    /* As after a reset, it then resumes from the longest log. */
+    if ((chain->flags & STATE_CHAIN_RESET) == 0 && accepts_outdated(state, place))
+        state_chain_give_up(state, place, result);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Notices that the repair of a read-only chain lacks log memory (N8 in docs/internals/repair.md).
+ *
+ * Context: the worker.
+ */
+#ifndef JOIN_STREAM_H
+#define JOIN_STREAM_H
+
+#include "engine/replication/vnode.h"
+
+/* Call it when a vnode of a read-only chain hears that its predecessor's log ends at `last`. */
+void stream_check_memory(struct vnode_set *set, uint32_t vnode, uint64_t last);
+
+#endif

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * When a read-only chain streams, and what becomes of its former members (rule N8). B joins A, and
+ * C is a holder, too.
+ */
+#include "tests/decisions/control.h"
+
+static void begin(void)
+{
+    begin_as(F);
+    set_chain("A+B/BC");
+}
+
+static void follow(void)
+{
+    state_follow_holders(state, &(struct state_result){0});
+}
+
+static bool streams(uint16_t slot)
+{
+    const bool has_changed = state_apply_stream(state, 0, slot);
+    follow();
+    return has_changed;
+}
+
+static void only_a_read_only_chain_that_serves_streams(void **unused)
+{
+    (void)unused;
+    CASE(streams(B) && chain->stream.is_on && !streams(B));
+    CASE(!streams(A) && !streams(C));
+    CASE(state->level = LEVEL_0_5, !state_may_stream(state, 0, B));
+    CASE(set_chain("AC+B"), !state_may_stream(state, 0, B));
+    CASE(set_chain("AC/B"), !state_may_stream(state, 0, C));
+    CASE(split_chain(), !state_may_stream(state, 0, B));
+    CASE(mark_down(A), !state_may_stream(state, 0, B));
+    CASE(set_chain("AC+B/B"), streams(C) && chain_is("A+B/BC") && !chain->stream.is_on);
+}
+
+static void outdate_c(const char *text)
+{
+    set_chain(text);
+    chain->stream = (struct state_stream){.is_on = 1, .outdated = 1};
+    follow();
+}
+
+static void all_former_members_but_the_joiner_are_outdated(void **unused)
+{
+    (void)unused;
+    CASE(streams(B), state_is_outdated(state, 0, C) && !state_is_outdated(state, 0, B));
+    THEN(state_holder_strike(state, 0, B), state_is_outdated(state, 0, C));
+    CASE(outdate_c("A/CB"), !state_is_outdated(state, 0, B));
+    CASE(outdate_c("AB/C"), chain_is("AB") && !chain->stream.is_on);
+}
+
+static bool accepts_loss(uint8_t on_loss, const char *text)
+{
+    class->on_loss = on_loss;
+    outdate_c(text);
+    return (chain->flags & STATE_CHAIN_RESET) != 0;
+}
+
+static void on_loss_takes_an_outdated_log_where_it_awaits_no_better_one(void **unused)
+{
+    (void)unused;
+    CASE(!accepts_loss(RING_ON_LOSS_WAIT, "/C"));
+    CASE(accepts_loss(RING_ON_LOSS_SALVAGE, "/C"));
+    THEN(class->loss_epoch = 0, follow(), class->loss_epoch == 0);
+    CASE(mark_down(C), !accepts_loss(RING_ON_LOSS_SALVAGE, "/C"));
+    CASE(mark_down(A), !accepts_loss(RING_ON_LOSS_SALVAGE, "A/C"));
+    CASE(mark_down(A), accepts_loss(RING_ON_LOSS_EMPTY, "A/C"));
+    CASE(!accepts_loss(RING_ON_LOSS_EMPTY, "A/C"));
+}
+
+TEST_GROUP(streams)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_read_only_chain_that_serves_streams),
+        cmocka_unit_test(all_former_members_but_the_joiner_are_outdated),
+        cmocka_unit_test(on_loss_takes_an_outdated_log_where_it_awaits_no_better_one),
+    };
+    return GROUP_RUN(tests);
+}
