@@ -63,15 +63,15 @@ static void call_done(void *context, const struct client_result *result)
     free(call);
 }
 
-static void begin_call(uint64_t key, uint32_t read_percent)
+static void begin_call(struct thread *thread)
 {
     static const uint8_t value[LOCKSTEP_VALUE_BYTES];
     struct client *client = &clients[prng_below(&prng, options.clients)];
     struct call *call = malloc(sizeof *call);
     lockstep_must(call != NULL, "out of memory");
-    call->key = key;
+    call->key = prng_below(&prng, KEYS_PER_PARTITION * options.partitions);
     call->begun_ns = simulated_ns;
-    call->is_put = prng_below(&prng, 100) >= read_percent;
+    call->is_put = prng_below(&prng, 100) >= options.reads;
     const struct client_call wanted = {.key = &call->key,
         .key_bytes = sizeof call->key,
         .value = call->is_put ? value : NULL,
@@ -84,36 +84,7 @@ static void begin_call(uint64_t key, uint32_t read_percent)
     if (client_core_submit(client->core, &wanted) != 0)
         call_done(call, &(struct client_result){.outcome = TORC_REFUSED});
     thread_wake(&client->thread, simulated_ns);
-}
-
-static void caller_turn(struct thread *thread)
-{
-    begin_call(prng_below(&prng, KEYS_PER_PARTITION * options.partitions), options.reads);
     thread_schedule(thread, simulated_ns + 1000 * MS / options.rate);
-}
-
-static void await_calls(void)
-{
-    while (open_calls != 0)
-        threads_run(MS / 10);
-}
-
-/* The first write that a partition ever gets waits a millisecond. A cluster in use is past that. */
-static void write_each_partition(void)
-{
-    const struct ring_class class = client_core_ring(clients->core)->class[0];
-    bool *is_written = lockstep_memory(class.partitions);
-    for (uint64_t key = 0, written = 0; written < class.partitions; key++) {
-        const struct ring_hash hash = ring_hash_key(class.hash, &key, sizeof key);
-        const uint32_t partition = ring_partition(&class, &hash);
-        if (is_written[partition])
-            continue;
-        is_written[partition] = true;
-        begin_call(key, 0);
-        if (++written % CLIENT_CALLS == 0)
-            await_calls();
-    }
-    await_calls();
 }
 
 static void create_client(struct client *client, uint32_t number)
@@ -149,12 +120,12 @@ void clients_start(void)
             lockstep_must(simulated_ns < until_ns, "a client gets no ring");
             threads_run(MS);
         }
-    write_each_partition();
-    thread_add(&caller, caller_turn, options.rate != 0 ? simulated_ns : NEVER);
+    thread_add(&caller, begin_call, options.rate != 0 ? simulated_ns : NEVER);
 }
 
 void clients_finish(void)
 {
     thread_schedule(&caller, NEVER);
-    await_calls();
+    while (open_calls != 0)
+        threads_run(MS / 10);
 }

@@ -175,6 +175,15 @@ static void disk_ask(struct worker_thread *worker)
                                                                         .batch = asked->batch}};
 }
 
+/* Returns the step's time. It is not inlined, so that callgrind can count it. */
+static __attribute__((noinline)) uint64_t step_with_new_ring(
+    struct worker_thread *worker, struct torc_burst *burst)
+{
+    const struct meter start = meter_start();
+    node_worker_step(worker->server->node, worker->number, burst);
+    return meter_stop(start, &tally.worker_rings);
+}
+
 static void worker_turn(struct thread *thread)
 {
     struct worker_thread *worker = (struct worker_thread *)thread;
@@ -188,10 +197,13 @@ static void worker_turn(struct thread *thread)
     const struct ring *ring = ring_read(&node->shared.ring);
     const bool has_new_ring =
         ring != NULL && ring->revision != node->worker[worker->number]->revision;
-    const struct meter start = has_new_ring ? meter_start() : (struct meter){0};
-    node_worker_step(node, worker->number, &burst);
+    uint64_t work_ns = 0;
+    if (has_new_ring)
+        work_ns = step_with_new_ring(worker, &burst);
+    else
+        node_worker_step(node, worker->number, &burst);
     node_seal_accounts(node, thread->seal.seal);
-    thread_send(thread, &burst, has_new_ring ? meter_stop(start, &tally.worker_rings) : 0);
+    thread_send(thread, &burst, work_ns);
 
     disk_ask(worker);
     thread_wake(thread, disk_due_ns(worker));
