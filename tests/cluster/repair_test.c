@@ -221,9 +221,9 @@ static void begin_unequal(struct scene *scene, uint8_t durability, unsigned larg
 static void a_new_member_needs_no_log_as_large_as_its_tails(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
         struct scene scene;
-        begin_unequal(&scene, durability, 2);
+        begin_unequal(&scene, (uint8_t)durability, 2);
         world_kill(scene.world, 3);
         flood(&scene, 2, 3);
         ends_repaired(&scene);
