@@ -53,6 +53,17 @@ static bool accepts_outdated(const struct state *state, uint32_t place)
     return on_loss != RING_ON_LOSS_WAIT && state_is_resumable(state, place);
 }
 
+/* After a forced recovery, a chain lists its lost members until their leases have ended. Nothing
+ * streams from them or to them, and the loss of what did is declared already. */
+static bool has_both_ends(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    const struct ring_replica *replica = state_replicas(state, place);
+    return chain->joined != 0 &&
+           !state_was_lost(&state->member[replica[chain->length - 1].member]) &&
+           !state_was_lost(&state->member[replica[chain->length].member]);
+}
+
 void state_follow_stream(struct state *state, uint32_t place, struct state_result *result)
 {
     struct state_chain *chain = &state->chain[place];
@@ -61,7 +72,7 @@ void state_follow_stream(struct state *state, uint32_t place, struct state_resul
         chain->stream = (struct state_stream){0};
         return;
     }
-    for (unsigned i = 0; i < chain->former.count && chain->joined != 0; i++)
+    for (unsigned i = 0; i < chain->former.count && has_both_ends(state, place); i++)
         if (!state_is_joiner(state, place, chain->former.slot[i]))
             chain->stream.outdated |= (uint8_t)(1u << i);
     /* As after a reset, it then resumes from the longest log. */

@@ -214,7 +214,8 @@ static unsigned judge_as_former(const struct membership *m, uint32_t place,
         const bool needs_sync =
             state_is_outdated(&m->state, place, own_slot(m)) &&
             state_class_of(&m->state, place)->durability == RING_DURABILITY_DISK;
-        const unsigned partial = needs_sync && copy->on_disk != COPY_SYNCED ? WIRE_KEPT_PARTIAL : 0;
+        const unsigned partial =
+            needs_sync && copy->on_disk == COPY_UNSYNCED ? WIRE_KEPT_PARTIAL : 0;
         return kept != NULL ? kept->suspect | partial : partial;
     }
     const unsigned suspect = suspect_of(m, place, kept);

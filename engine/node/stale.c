@@ -24,14 +24,15 @@
 static enum copy_on_disk on_disk_of(const struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable || vnode_class(set, vnode)->durability != RING_DURABILITY_DISK)
-        return COPY_PARTIAL;
+        return COPY_UNSYNCED;
     const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
     if (on_disk->stamp.is_uncut)
         return COPY_UNCUT;
-    const bool is_synced = cold->durable && cold->own_durable == set->chains.chain[vnode].log.last;
+    if (!cold->durable || cold->own_durable != set->chains.chain[vnode].log.last)
+        return COPY_UNSYNCED;
     const bool is_partial = on_disk->stamp.is_partial || (on_disk->suspect & JOURNAL_DAMAGED) != 0;
-    return is_synced && !is_partial ? COPY_SYNCED : COPY_PARTIAL;
+    return is_partial ? COPY_PARTIAL : COPY_SYNCED;
 }
 
 void worker_share_copy(struct worker *worker, uint32_t vnode)

@@ -120,8 +120,9 @@ struct shared_kept {
 /* What a restart would restore of a copy. */
 enum copy_on_disk {
     COPY_SYNCED,
-    COPY_PARTIAL, /* perhaps less than it has now, or had as a holder (N12) */
-    COPY_UNCUT,   /* perhaps entries that it has dropped, or an older stamp */
+    COPY_PARTIAL,  /* all that it has now, but it has trimmed or replaced its log (N12) */
+    COPY_UNSYNCED, /* perhaps less than it has now */
+    COPY_UNCUT,    /* perhaps entries that it has dropped, or an older stamp */
 };
 
 /* A stale copy, or the state of a joiner: what a lost chain could continue from. */

@@ -52,6 +52,31 @@ static void all_former_members_but_the_joiner_are_outdated(void **unused)
     CASE(outdate_c("AB/C"), chain_is("AB") && !chain->stream.is_on);
 }
 
+static void a_stream_with_a_lost_end_outdates_nobody(void **unused)
+{
+    (void)unused;
+    CASE(state->member[A].disk = 0, streams(B) && !state_is_outdated(state, 0, C));
+    CASE(state->member[B].disk = 0, streams(B) && !state_is_outdated(state, 0, C));
+}
+
+static unsigned suspect_of_c(enum copy_on_disk on_disk)
+{
+    const struct held_copy held = {.copy = {.state = WIRE_COPY_WHOLE, .on_disk = (uint8_t)on_disk}};
+    struct wire_fact fact[HELD_FACTS_MAX];
+    begin_as(C);
+    class->durability = RING_DURABILITY_DISK;
+    outdate_c("a/C");
+    assert_int_equal(held_facts(m, &held, fact), HELD_FACTS_MAX);
+    return fact[0].suspect;
+}
+
+static void an_outdated_copy_counts_once_it_is_synced_even_after_a_snapshot(void **unused)
+{
+    (void)unused;
+    CASE(suspect_of_c(COPY_UNSYNCED) == WIRE_KEPT_PARTIAL);
+    CASE(suspect_of_c(COPY_PARTIAL) == 0);
+}
+
 static bool accepts_loss(uint8_t on_loss, const char *text)
 {
     class->on_loss = on_loss;
@@ -76,6 +101,8 @@ TEST_GROUP(streams)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_read_only_chain_that_serves_streams),
         cmocka_unit_test(all_former_members_but_the_joiner_are_outdated),
+        cmocka_unit_test(a_stream_with_a_lost_end_outdates_nobody),
+        cmocka_unit_test(an_outdated_copy_counts_once_it_is_synced_even_after_a_snapshot),
         cmocka_unit_test(on_loss_takes_an_outdated_log_where_it_awaits_no_better_one),
     };
     return GROUP_RUN(tests);
