@@ -83,6 +83,15 @@ refuses() {
     return 1
 }
 
+# until_true COMMAND...: repeats the command until it succeeds.
+until_true() {
+    local until=$((SECONDS + TORC_LAB_PATIENCE))
+    until "$@"; do
+        ((SECONDS < until)) || return 1
+        sleep 0.1
+    done
+}
+
 end() {
     if ((wrong > 0)); then
         echo "$wrong wrong"
@@ -163,8 +172,8 @@ wrong_input() {
 
 # all_full: every chain of every bucket gets its three members back.
 all_full() {
-    local tries
-    for ((tries = 0; tries < 100; tries++)); do
+    local until=$((SECONDS + TORC_LAB_PATIENCE))
+    while ((SECONDS < until)); do
         torc status --timeout 1 --json 2>/dev/null | python3 -c 'import json, sys
 it = json.load(sys.stdin)
 sys.exit(it["chains.full"] < it["cluster.partitions"] or it["chains.short"] + it["chains.waiting"] > 0)' 2>/dev/null && return 0

@@ -4,6 +4,7 @@ names the build folder (build). What is meant is waited for, however busy the ma
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -20,6 +21,7 @@ TORC, TORCD = BUILD / "tools/torc", BUILD / "tools/torcd"
 CHECK = BUILD / "tests/torc-check-history"
 PORT = 20000 + os.getpid() * 16 % 12000
 PATIENCE_S = 60
+HEALTH_PATIENCE_S = PATIENCE_S + 120  # the warning member_relapsing looks back for two minutes
 
 
 class Lab:
@@ -98,12 +100,24 @@ class Lab:
         return subprocess.Popen([TORC, *arguments, "--seed", self.seeds()], stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, text=True)
 
+    def answer(self, *arguments):
+        """The exit status of torc, and what it prints. It is asked again if it advises that, or if
+        it was to show the leader's view, and came during an election."""
+        deadline = time.monotonic() + PATIENCE_S
+        only_looks = arguments[0] in ("status", "upgrade") and arguments[1:] in ((), ("--json",))
+        while True:
+            process = self.torc(*arguments, "--timeout", str(PATIENCE_S))
+            said = process.communicate()[0]
+            may_repeat = process.returncode == 1 and (only_looks or re.search("[:;] (try|ask) again", said))
+            if not may_repeat or time.monotonic() > deadline:
+                return process.returncode, said
+            time.sleep(0.1)
+
     def run(self, *arguments):
         """What torc prints; anything but success is the end."""
-        process = self.torc(*arguments, "--timeout", str(PATIENCE_S))
-        said = process.communicate()[0]
-        if process.returncode != 0:
-            self.fail(f"torc {' '.join(arguments)} ended with {process.returncode}:\n{said}")
+        status, said = self.answer(*arguments)
+        if status != 0:
+            self.fail(f"torc {' '.join(arguments)} ended with {status}:\n{said}")
         return said
 
     def ring(self):
@@ -133,6 +147,20 @@ class Lab:
                 pass  # nobody leads just now, or who answers knows nothing yet
             time.sleep(0.1)
         return self.fail(f"{what}: not after {seconds} s")
+
+    def wait_said(self, words, *arguments):
+        """Repeats a command until it prints these words, and returns its exit status."""
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            status, said = self.answer(*arguments)
+            if words in said:
+                return status
+            if time.monotonic() > deadline:
+                self.fail(f"torc {' '.join(arguments)} does not say '{words}', but:\n{said}")
+            time.sleep(0.1)
+
+    def wait_healthy(self):
+        return self.wait("the cluster is healthy", lambda status: status["health"] == "ok", HEALTH_PATIENCE_S)
 
     def wait_full(self, seconds=PATIENCE_S):
         return self.wait("every chain is at full strength", lambda status:
