@@ -76,6 +76,7 @@
     X(standby_copy, "copies to a standby's log")                                                   \
     X(watch_event, "events that watches got")                                                      \
     X(watch_gap, "gaps that watches reported")                                                     \
+    X(watch_after_hiccups, "watches that had to resume without a gap")                             \
     X(pop, "elements that were popped")
 
 #define SIM_EVENT_NUMBER(name, text) SIM_EVENT_##name,

@@ -205,6 +205,21 @@ static bool no_join_is_due(struct world *world, void *context)
     return leader_plan_is_done(world_node(world, leader)->control->membership);
 }
 
+/* True if the leader has found each chain of three or more equal, as it is now. */
+static bool all_were_equal(struct world *world, void *context)
+{
+    if (!no_join_is_due(world, context))
+        return false;
+    const struct membership *m = world_node(world, world_leader(world))->control->membership;
+    for (uint32_t p = 0; p < m->state.places; p++) {
+        const struct digest_chain *chain = &m->digests.chain[p];
+        if (m->state.chain[p].length >= 3 &&
+            (chain->equal != m->state.chain[p].epoch || chain->tries != 0))
+            return false;
+    }
+    return true;
+}
+
 bool sim_digests_damage(struct run *run)
 {
     struct sim_digests *digests = &run->digests;
@@ -215,9 +230,9 @@ bool sim_digests_damage(struct run *run)
     if (plan->world.compare_ns == 0 || !world_whole(world) ||
         !world_run_until(world, no_join_is_due, NULL, 5000 * MS))
         return false;
-    damage.has_majority = world_ring(world)->level >= LEVEL_0_6;
-    if (damage.has_majority) /* until all chains have been found equal */
-        world_run(world, 2 * plan->world.compare_ns + 5 * S);
+    damage.has_majority =
+        world_ring(world)->level >= LEVEL_0_6 &&
+        world_run_until(world, all_were_equal, NULL, 2 * plan->world.compare_ns + S);
     /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */
     if (world_lacks_memory(world) || !damage_begin(world, &damage, &prng))
         return false;

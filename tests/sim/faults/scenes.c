@@ -197,13 +197,13 @@ void scenes_play(struct run *run)
 
 void scenes_resume_watches(struct run *run)
 {
-    if (run->watching == NULL || !run->result.passed)
+    if (run->watching == NULL || !run->result.passed || run->plan.hiccup_every_ns == 0)
         return;
     watching_suspend(run->watching);
     crew_resume(run->crew);
     for (unsigned i = 0; i < WATCH_HICCUPS; i++)
         hiccups_strike_leader(run);
     crew_stop(run->crew);
+    world_run(run->world, S);
     watching_resume(run->watching);
-    world_run(run->world, 2 * S);
 }

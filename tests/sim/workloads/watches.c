@@ -8,7 +8,11 @@
 #include "engine/client/tx/act.h"
 #include "engine/client/watch/watch.h"
 #include "engine/cluster/state.h"
+#include "engine/store/store.h"
+#include "engine/store/watch/watches.h"
 #include "tests/harness/excuses.h"
+#include "tests/harness/tamper.h"
+#include "tests/sim/events.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u
@@ -33,6 +37,7 @@ struct user {
     struct watching *all;
     unsigned index;
     bool is_busy, may_wait;
+    bool is_owed_all; /* when its watch began, the members had all events since its cursor */
     enum deed deed;
     uint64_t next_ns;
     struct client_watch *watch; /* or NULL */
@@ -136,7 +141,7 @@ static bool take_event(void *context, const struct torc_event *event)
     struct watching *all = user->all;
     struct token token;
     all->counts.gaps += event->kind == TORC_EVENT_GAP;
-    if (event->kind == TORC_EVENT_GAP && all->forbids_gaps && watches_changes(user))
+    if (event->kind == TORC_EVENT_GAP && all->forbids_gaps && user->is_owed_all)
         snprintf(all->broken, sizeof all->broken, "a watch that resumes after hiccups gets a gap");
     if (event->kind == TORC_EVENT_GAP || (event->kind == TORC_EVENT_READY && user->since_ns == 0))
         user->since_ns = world_now_ns(all->world);
@@ -169,6 +174,34 @@ static void drop_watch(struct user *user)
                      prng_below(&user->all->prng, 100 * MS) * user->all->leisure;
 }
 
+static bool a_member_has_events(struct world *world, uint32_t place, uint64_t after)
+{
+    for (unsigned i = 0; i < world_ring(world)->chain_length[place]; i++) {
+        const struct replica at = tamper_replica(world, tamper_member(world, place, i), place);
+        if (at.set == NULL)
+            continue;
+        const struct feed_vnode *of = &at.set->machine->watches->feed.of[at.vnode];
+        if (of->floor <= after && of->added_version <= after)
+            return true;
+    }
+    return false;
+}
+
+/* True if nothing was ever lost, and no feed has overflowed since the watch's cursor. */
+static bool is_owed_all(struct world *world, const struct client_watch *watch)
+{
+    const struct ring *ring = world_ring(world);
+    const struct ring_class *class = &ring->class[ring->bucket[0].class];
+    bool has_all = ring->era == 0 && watch->parts == class->partitions;
+    for (uint32_t i = 0; i < watch->parts && has_all; i++) {
+        const struct watch_part *part = &watch->part[i];
+        has_all = !part->has_gap &&
+                  a_member_has_events(world,
+                      class->first + ring_range_partition(class, part->range), part->version);
+    }
+    return has_all;
+}
+
 static uint64_t step_watch(struct user *user, struct client_core *core)
 {
     if (user->watch == NULL && world_now_ns(user->all->world) >= user->watch_ns) {
@@ -178,6 +211,8 @@ static uint64_t step_watch(struct user *user, struct client_core *core)
         user->watch = calloc(1, client_watch_bytes(core, &wanted));
         const int error = client_watch_init(user->watch, core, &wanted, take_event, user);
         TORC_ASSERT(error == 0);
+        user->is_owed_all = user->all->forbids_gaps && is_owed_all(user->all->world, user->watch);
+        HAPPENED(watch_after_hiccups, user->is_owed_all);
     }
     if (user->watch == NULL)
         return user->watch_ns;
@@ -412,6 +447,8 @@ void watching_resume(struct watching *watching)
     for (unsigned i = 0; i < watching->users; i++)
         watching->user[i].watch_ns = 0;
     crew_wake(watching->crew);
+    world_run(watching->world, 1000 * MS);
+    watching->forbids_gaps = false;
 }
 
 /* ---- the end ---- */

@@ -23,8 +23,8 @@ struct watching_counts {
 struct watching *watching_create(
     struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate);
 
-/* Stops all watches. After watching_resume they go on from their cursors, and those that watch
- * changes must get no gap. */
+/* Stops all watches. watching_resume lets them go on from their cursors for a second. They must
+ * get no gap if the members still have the events. */
 void watching_suspend(struct watching *watching);
 void watching_resume(struct watching *watching);
 
