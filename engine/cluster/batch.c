@@ -39,7 +39,8 @@ static uint64_t bits_read(const struct command_batch *batch, uint32_t *bit, unsi
     return value & UINT64_MAX >> (WORD_BITS - width);
 }
 
-bool batch_next(const struct command_batch *batch, struct batch_cursor *at, struct batch_step *step)
+bool batch_unpack_next(
+    const struct command_batch *batch, struct batch_cursor *at, struct batch_step *step)
 {
     const uint32_t end = batch->head.count * WORD_BITS;
     uint32_t bit = at->bit;
@@ -121,7 +122,7 @@ static bool append_wider(struct command_batch *batch, struct batch_cursor *end,
     struct batch_step earlier;
     memcpy(&wider, batch, offsetof(struct command_batch, word));
     memcpy(wider.width, width, sizeof wider.width);
-    while (batch_next(batch, &from, &earlier))
+    while (batch_unpack_next(batch, &from, &earlier))
         if (!append(&wider, &to, &earlier))
             return false;
     if (!append(&wider, &to, step))

@@ -37,7 +37,7 @@ struct batch_cursor {
 bool batch_add(struct command_batch *batch, struct batch_cursor *end, struct batch_step step);
 
 /* Reads the next step. False: there is none, or the stream ends within it. */
-bool batch_next(
+bool batch_unpack_next(
     const struct command_batch *batch, struct batch_cursor *at, struct batch_step *step);
 
 /* For command_sound, which has checked the head. */

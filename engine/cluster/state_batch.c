@@ -48,7 +48,7 @@ bool batch_unpack(const struct state *state, const struct command_batch *batch,
     struct batch_step step;
     unsigned count = 0;
     TORC_ASSERT(batch->epoch == state->epoch);
-    for (; count < batch_unpacked_max(batch->of) && batch_next(batch, at, &step); count++) {
+    for (; count < batch_unpacked_max(batch->of) && batch_unpack_next(batch, at, &step); count++) {
         if (batch->of == COMMAND_ORDER) {
             order->chain[count] = reorder_of(state, &step);
         } else if (batch->of == COMMAND_LOGS) {

@@ -35,7 +35,7 @@ static void steps_come_back_as_they_were_added(void **unused)
         } while (batch_add(&batch, &end, step));
         assert_true(command_sound(&batch, batch.head.bytes));
         assert_in_range(batch.steps, bits == 0 ? STEPS_MAX : COMMAND_LOGS_MAX, STEPS_MAX);
-        for (const struct batch_step *one = added; batch_next(&batch, &at, &step); one++)
+        for (const struct batch_step *one = added; batch_unpack_next(&batch, &at, &step); one++)
             assert_true(step.place == one->place && step.type == one->type &&
                         step.slot == one->slot && step.worker == one->worker &&
                         step.value == one->value);
