@@ -1,20 +1,40 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * There are two pairs of release and acquire. By the first, a worker sees all of a ring that was
- * built. By the second, its last read of the old ring comes before control builds there again.
+ * liburcu's pointer operations let a worker see all of a ring that was built. The worker's report
+ * puts its last read of the old ring before control builds there again.
  */
 #include "engine/shared/publish.h"
 
+#define URCU_INLINE_SMALL_FUNCTIONS
+#include <urcu/pointer.h>
+
 #include "engine/shared/shared.h"
+
+#if defined(__SANITIZE_THREAD__)
+#define RING_TSAN 1
+#elif defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define RING_TSAN 1
+#endif
+#endif
+
+/* ThreadSanitizer does not see the barriers of liburcu 0.13, so it gets the compiler's atomics. */
+#ifdef RING_TSAN
+#undef rcu_xchg_pointer
+#undef rcu_dereference
+#define rcu_xchg_pointer(at, value) __atomic_exchange_n(at, value, __ATOMIC_ACQ_REL)
+#define rcu_dereference(pointer)    __atomic_load_n(&(pointer), __ATOMIC_ACQUIRE)
+#endif
 
 struct ring *ring_publish(struct ring_slot *slot, struct ring *ring)
 {
-    return __atomic_exchange_n(&slot->current, ring, __ATOMIC_ACQ_REL);
+    return rcu_xchg_pointer(&slot->current, ring);
 }
 
 const struct ring *ring_read(const struct ring_slot *slot)
 {
-    return __atomic_load_n(&slot->current, __ATOMIC_ACQUIRE);
+    struct ring **current = (struct ring **)&slot->current; /* the macro takes no const pointer */
+    return rcu_dereference(*current);
 }
 
 void ring_quiescent(struct shared_worker *side, uint64_t revision)

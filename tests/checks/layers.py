@@ -57,6 +57,9 @@ FREESTANDING = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", 
 ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "emmintrin.h", "arm_acle.h",
                                 "nmmintrin.h", "xxhash.h", "isa-l/crc.h", "isa-l.h", "crc.h",
                                 "openssl/sha.h", "openssl/evp.h"}
+# liburcu is used in one file.
+RCU_FILES = {"engine/shared/publish.c"}
+RCU_HEADER = re.compile(r"(urcu|urcu[-/].*|sanitizer/tsan_interface)\.h")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 NOT_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"', re.S)
@@ -88,8 +91,10 @@ def engine_to_engine(source, target):
     return None
 
 
-def engine_system(header):
+def engine_system(source, header):
     if header.startswith("torc/") or header in ENGINE_SYSTEM:
+        return None
+    if source in RCU_FILES and RCU_HEADER.fullmatch(header):
         return None
     return "the engine is sans-I/O and may not include this header"
 
@@ -131,7 +136,7 @@ def driver(source, target):
 def angled(source, header):
     top = source.split("/")[0]
     if top == "engine":
-        return engine_system(header)
+        return engine_system(source, header)
     if top == "include" and not header.startswith("torc/") and header not in FREESTANDING:
         return "public headers include only public and freestanding headers"
     return None
@@ -255,6 +260,7 @@ PLANTED_GOOD = [
     ("engine/replication/a.c", '#include "engine/services/service.h"'),
     ("engine/link/a.c", '#include "engine/wire/wire.h"'),
     ("engine/raft/a.c", '#include "engine/storage/scan.h"'),
+    ("engine/shared/publish.c", "#include <urcu/urcu-qsbr.h>"),
     ("engine/base/a.c", "#include <torc/types.h>\n#include <string.h>"),
     ("drivers/net/a.c", '#include "engine/base/arena.h"\n#include <sys/socket.h>'),
     ("drivers/host/a.c", '#include "engine/node/node.h"\n#include "drivers/net/net.h"'),
