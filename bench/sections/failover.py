@@ -38,6 +38,11 @@ ONLY_SIMULATED = {"the leader is 20 ms late": "leader-late",
                   "a follower crashes, with `idle: poll`": "polling-crash",
                   "the leader crashes, with `idle: poll`": "polling-leader-crash",
                   "the leader of a pair crashes": "pair-leader-crash"}
+STATES = {"rest": "at rest", "racks": "at rest, in two racks", "restart": "a follower restarts",
+          "restart-leader": "the leader restarts", "transfer": "the leader hands over", "join": "a node joins",
+          "copy": "a long copy is under way", "drain": "a node is drained", "rebalance": "replicas are rebalanced",
+          "split": "partitions split", "return": "a node returns from a crash",
+          "lagging": "another node has just stalled"}
 
 
 def trials(patients: list[Patient], fault: Fault) -> tuple[str, float]:
@@ -98,6 +103,28 @@ def pauses(bench: Bench) -> Result:
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         rows = [[words, *seen] for words, seen in zip(names, pool.map(simulate, names.values()))]
     return Result(table(["Simulated fault", "Slowest put, ms: median", "worst"], rows))
+
+
+def states_table(outputs: list[str]) -> str:
+    """Makes one table of what bench-pauses has printed for each shape of cluster."""
+    def slowest(cell: str) -> str:
+        return cell if cell == "-" else str(max(map(int, cell.split("/"))))
+
+    shapes = [{words[0]: words[1:] for words in map(str.split, said.splitlines()) if words} for said in outputs]
+    rows = [[title, *(" / ".join(slowest(shape[state][fault]) if state in shape else "-" for shape in shapes)
+                      for fault in range(5))]
+            for state, title in STATES.items() if any(state in shape for shape in shapes)]
+    return table(["State", "No fault", "Crash", "Link fails", "Disk hangs", "Control thread hangs"], rows)
+
+
+def states(bench: Bench) -> Result:
+    """the slowest call for each state of a cluster and each fault, in simulated time"""
+    def simulate(shape: str) -> str:
+        return output(bench.build / "tests/cluster/bench-pauses", "--limited", "--trips=0.2", f"--shapes={shape}",
+                      "--faults=crash,cut,hung,control", f"--states={'restart' if bench.quick else ','.join(STATES)}")
+
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return Result(states_table(list(pool.map(simulate, ("pair", "three", "five")))))
 
 
 if __name__ == "__main__":
