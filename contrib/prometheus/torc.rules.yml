@@ -40,7 +40,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "partitions refuse writes, with fewer replicas than min_members"
-          description: "start the members that are down"
+          description: "start the members that are down; if none is, torc transfers shows what repairs wait for"
       - alert: TorcPartitionsFull
         expr: max by (cluster) (torc_condition{job="torc",condition="partitions_full"} or on (cluster, instance) torc_partitions_full{job="torc"}) > 0
         for: 30s
