@@ -94,7 +94,7 @@ local structs = {
     usage = { bytes = 16, {0, 4, "partition"}, {4, 1, "what"}, {5, 1, "holds_more"}, {6, 2, "epoch"},
         {8, 4, "used"}, {12, 4, "needs"} },
     digest = { bytes = 56, {16, 8, "comparison"}, {24, 8, "number"}, {32, 8, "sum"}, {40, 8, "keys"},
-        {48, 2, "worker"}, {50, 2, "what"} },
+        {48, 2, "worker"}, {50, 2, "what"}, {52, 2, "votes"} },
     recovery = { bytes = 64, {16, 8, "asked_ns"}, {24, 8, "term"}, {32, 8, "last_index"},
         {40, 8, "last_term"}, {48, 8, "current_ago_ns"}, {56, 4, "vote"}, {60, 1, "what"},
         {61, 1, "hears_leader"} },
