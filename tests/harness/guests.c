@@ -35,7 +35,8 @@ struct call {
     struct guests *guests;
     enum kind kind;
     bool is_busy;
-    bool is_revoked; /* when the call began, no running node took the secret any more */
+    bool is_revoked;     /* when the call began, no running node took the secret any more */
+    uint32_t recoveries; /* forced elections that their rings had seen by then */
 };
 
 struct end {
@@ -105,13 +106,28 @@ static bool is_allowed(const struct account *account, enum kind kind)
     return account->prefixes == 0 || kind == GET_OWN || kind == DELETE_OWN;
 }
 
+/* NULL: the node is down, or has no ring. */
+static const struct ring *ring_of(const struct guests *guests, unsigned id)
+{
+    return world_state(guests->world, id) != NULL ? node_ring(world_node(guests->world, id)) : NULL;
+}
+
+static uint32_t count_recoveries(const struct guests *guests)
+{
+    uint32_t most = 0;
+    for (unsigned id = 1; id <= guests->nodes; id++) {
+        const struct ring *ring = ring_of(guests, id);
+        if (ring != NULL && wire_epoch_recoveries(ring->epoch) > most)
+            most = wire_epoch_recoveries(ring->epoch);
+    }
+    return most;
+}
+
 static bool is_revoked(struct guests *guests)
 {
     bool is_known = false;
     for (unsigned id = 1; id <= guests->nodes; id++) {
-        const struct ring *ring = world_state(guests->world, id) != NULL
-                                      ? node_ring(world_node(guests->world, id))
-                                      : NULL;
+        const struct ring *ring = ring_of(guests, id);
         if (ring == NULL)
             continue;
         const struct account *row = account_find(&ring->accounts, guests->account.id);
@@ -132,7 +148,8 @@ static void call_done(void *context, const struct client_result *result)
     struct torc_scan_head head = {0};
     if (call->kind == SCAN && is_done && result->value_bytes >= sizeof head)
         memcpy(&head, result->value, sizeof head);
-    if (is_done && call->is_revoked)
+    /* A forced election undoes a revocation that only the lost nodes knew. */
+    if (is_done && call->is_revoked && call->recoveries == count_recoveries(guests))
         guests->broken = "a call with a revoked secret was carried out";
     else if (is_done && !allowed)
         guests->broken = "a call that the account may not make was carried out";
@@ -181,6 +198,7 @@ static void call_begin(struct guests *guests, uint64_t now_ns)
         return;
     const uint16_t partition = (uint16_t)prng_below(&guests->prng, ring->class[0].partitions);
     *call = (struct call){.guests = guests, .kind = kind, .is_revoked = is_revoked(guests)};
+    call->recoveries = count_recoveries(guests);
     call->is_busy = (kind >= SCAN ? client_core_scan(guests->guest.core, &asked, partition)
                                   : client_core_submit(guests->guest.core, &asked)) == 0;
 }
