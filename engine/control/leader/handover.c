@@ -63,8 +63,8 @@ void handover_step(struct membership *m)
     /* F15. If only the link to the target is cut, another voter can still lead it. */
     if (target != 0 && is_mute(m, voters_slot_of(m, target)))
         handover_cancel(m);
-    if (handover->successor == STATE_NO_SLOT || membership_now(m) < handover->again_ns ||
-        is_mute(m, handover->successor) || !is_due(m))
+    if (!m->leader.leading || handover->successor == STATE_NO_SLOT ||
+        membership_now(m) < handover->again_ns || is_mute(m, handover->successor) || !is_due(m))
         return;
     struct raft_event event = {.kind = RAFT_EVENT_TRANSFER,
         .member = state_raft_id(m->state.member[handover->successor].disk)};

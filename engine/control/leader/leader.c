@@ -390,6 +390,15 @@ static bool lead_loss_time(struct membership *m)
            consensus_propose(m, &command);
 }
 
+/* The most urgent first. Each returns true if it has proposed. Those behind the claim need chains.
+ */
+static bool (*const proposers[])(struct membership *m) = {lead_era, lead_down, lead_add,
+    address_propose, lead_up, lead_claim, lagging_propose, max_lag_propose, files_propose,
+    divide_propose_phase, isolated_propose, clock_vote_propose, sessions_propose,
+    members_max_propose, settings_propose, leader_plan_chains, quotas_propose,
+    capacity_propose_quota, lead_remove, lead_loss_time, buckets_propose_forget, retire_propose,
+    divide_propose_next};
+
 static void lead_propose(struct membership *m)
 {
     if (!m->state.formed) {
@@ -401,20 +410,13 @@ static void lead_propose(struct membership *m)
         consensus_fail(m, FAULT_CONFIG);
         return;
     }
-    if (lead_era(m) || lead_down(m) || lead_add(m) || address_propose(m) || lead_up(m) ||
-        lead_claim(m))
-        return;
-    if (m->state.claimed && (lagging_propose(m) || max_lag_propose(m) || files_propose(m)))
-        return;
-    if (m->state.claimed &&
-        (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||
-            sessions_propose(m) || members_max_propose(m) || settings_propose(m)))
-        return;
-    if (m->state.claimed &&
-        (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||
-            lead_remove(m) || lead_loss_time(m) || buckets_propose_forget(m) || retire_propose(m) ||
-            divide_propose_next(m)))
-        return;
+    for (size_t i = 0; i < sizeof proposers / sizeof *proposers; i++) {
+        /* Any event of Raft can end the leadership, also one that proposes nothing. */
+        if (proposers[i](m) || !m->leader.leading)
+            return;
+        if (proposers[i] == lead_claim && !m->state.claimed)
+            break;
+    }
     handover_step(m);
 }
 
