@@ -219,7 +219,9 @@ const char *outage_leftover(struct world *world)
     const uint64_t from_ns = world_now_ns(world);
     const struct condition *condition;
     while (world_whole(world) && (condition = first_unhealed(world)) != NULL) {
-        if (world_now_ns(world) - from_ns >= RECOVERY_NS)
+        /* This one describes the last two minutes. */
+        const uint64_t lasts_ns = condition == CONDITION(member_relapsing) ? 120 * S : 0;
+        if (world_now_ns(world) - from_ns >= RECOVERY_NS + lasts_ns)
             return condition->message;
         world_run(world, STEP_NS);
     }
