@@ -103,6 +103,7 @@ static void play_full_logs(struct run *run, struct prng *prng)
 static void play_uneven_power(struct run *run, struct prng *prng)
 {
     const unsigned first = draw_data_node(run, prng, 0), late = draw_data_node(run, prng, first);
+    const bool remembers_dropped = fate_state(run->fate)->level >= LEVEL_0_6; /* rule N10 */
     crash_under_load(run, first);
     world_run(run->world, (5 + prng_below(prng, 200)) * MS);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
@@ -113,7 +114,7 @@ static void play_uneven_power(struct run *run, struct prng *prng)
         if (id != late)
             start(run, id);
     world_run(run->world, 2 * plan_data_away_ns(&run->plan));
-    if (run->plan.kind == PLAN_SHIPPED && has_one_class(run))
+    if (run->plan.kind == PLAN_SHIPPED && has_one_class(run) && remembers_dropped)
         progress_demand(run->progress, PROBE_WRITES);
 }
 
