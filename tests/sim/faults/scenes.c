@@ -75,7 +75,8 @@ static bool has_one_class(const struct run *run)
 }
 
 /* The nodes lose each other, so each head fills its log with entries that nobody else has. Then all
- * of them crash, and the clients too. */
+ * of them crash, and the clients too. The repair may need streams (rule N8), so the operator
+ * finishes an upgrade that is under way. */
 static void play_full_logs(struct run *run, struct prng *prng)
 {
     const unsigned nodes = run->plan.world.nodes;
@@ -97,6 +98,7 @@ static void play_full_logs(struct run *run, struct prng *prng)
         crew_new_client(run->crew, i);
     HAPPENED(full_logs, refused != 0);
     world_heal(run->world);
+    admin_finish_upgrade(run->admin);
 }
 
 /* One node loses power just before the others. All but one of those return, and it does too. */

@@ -37,7 +37,8 @@ struct admin {
     unsigned repeats;       /* how often the last is still to be said again */
     uint64_t begun_ns;
     bool busy, mending, rests;
-    bool granted; /* the last was answered OK, and this one is the same */
+    bool must_upgrade; /* also while mending */
+    bool granted;      /* the last was answered OK, and this one is the same */
     bool crowded; /* the members have too little memory for the buckets that are still to come */
     char broken[200];
     void (*story)(void *, const char *);
@@ -282,7 +283,7 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
 /* At any moment, whether or not the nodes are ready for it. */
 static bool word_upgrade(struct admin *admin, struct wire_admin *word)
 {
-    if (admin->plan->world.older == 0 || admin->mending ||
+    if (admin->plan->world.older == 0 || (admin->mending && !admin->must_upgrade) ||
         fate_state(admin->fate)->level == LEVEL_MAX || prng_below(&admin->levels, 3) != 0)
         return false;
     *word = (struct wire_admin){.verb = WIRE_VERB_UPGRADE};
@@ -498,6 +499,11 @@ void admin_rest(struct admin *admin, bool rests)
     admin->repeats = 0;
     admin->next_ns = world_now_ns(admin->world);
     world_client(admin->world, admin->plan->clients, step, admin);
+}
+
+void admin_finish_upgrade(struct admin *admin)
+{
+    admin->must_upgrade = true;
 }
 
 void admin_mend(struct admin *admin)

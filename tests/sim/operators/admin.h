@@ -27,6 +27,9 @@ void admin_mend(struct admin *admin);
 /* Is that done? */
 bool admin_mended(const struct admin *admin);
 
+/* The operator goes on trying to raise the level, which admin_mend has ended. */
+void admin_finish_upgrade(struct admin *admin);
+
 /* Was a bucket refused although everything healed, since keys fill the members' memory? */
 bool admin_is_crowded(const struct admin *admin);
 
