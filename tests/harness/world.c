@@ -355,6 +355,8 @@ struct world *world_create(const struct world_config *config)
     if (config->protect != SEAL_NONE || config->key_files)
         world->seals = world_seals_create(
             world, (enum seal_mode)config->protect, config->key_files, config->seed);
+    world->is_bare =
+        world->seals == NULL && !world->translates && !world->logs && world->train == NULL;
     for (unsigned id = 1; id <= config->nodes; id++)
         world_start(world, id);
     return world;

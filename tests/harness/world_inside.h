@@ -108,6 +108,7 @@ struct world {
     struct train *train;       /* NULL: packets travel singly */
     struct world_trains trains;
     bool translates; /* nodes and clients see other addresses than the network */
+    bool is_bare;    /* it has no seals, translation, logs or trains */
     struct prng addresses_prng;
     uint32_t pool_ip[WORLD_NODES_MAX + 3];   /* by place; 0: no node has had it */
     unsigned pool_last[WORLD_NODES_MAX + 3]; /* the node that had it last */

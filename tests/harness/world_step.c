@@ -282,7 +282,7 @@ static void end_tell(struct world *world, const struct world_end *end, struct to
 
 /* Returns when it wants the next step, in the world's time. */
 static inline uint64_t end_call(
-    struct world *world, const struct world_end *end, struct torc_burst *burst)
+    struct world *world, const struct world_end *end, struct torc_burst *burst, bool logs)
 {
     const struct world_node *home = end->home;
     const uint64_t now_ns = world->now_ns;
@@ -293,7 +293,7 @@ static inline uint64_t end_call(
     }
     const uint64_t shown_ns = clock_at(home, now_ns);
     burst->now_ns = shown_ns;
-    if (TORC_UNLIKELY(world->logs))
+    if (logs)
         world_live_complete(world, end);
     const struct shared_worker *side = end->side;
     const uint64_t reports = side->reports;
@@ -302,14 +302,14 @@ static inline uint64_t end_call(
     if (side->to_control.put != side->to_control.taken || side->reports != reports)
         world->mail |= (uint64_t)1 << (end->id - 1);
     uint64_t wake_ns = clock_reaches(home, now_ns, shown_ns, burst->wake_ns);
-    if (TORC_LIKELY(!world->logs))
+    if (!logs)
         return wake_ns;
     uint64_t disk_ns = world_live_request(world, end);
     return disk_ns < wake_ns ? disk_ns : wake_ns;
 }
 
 /* Of an end that lives and is not paused. */
-/* `is_plain` is a constant: nothing observes or changes the packets. */
+/* `is_plain` is a constant: there is no disk, and nothing observes or changes the packets. */
 static inline __attribute__((always_inline)) void end_step_as(
     struct world *world, struct world_end *end, bool is_plain)
 {
@@ -336,14 +336,15 @@ static inline __attribute__((always_inline)) void end_step_as(
     for (unsigned i = 0; is_observed && i < burst.rx_count; i++)
         end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes,
             burst.rx[i].ecn);
-    const uint64_t wake_ns = end_call(world, end, &burst), now_ns = world->now_ns;
+    const uint64_t wake_ns = end_call(world, end, &burst, !is_plain && world->logs),
+                   now_ns = world->now_ns;
     for (unsigned i = 0; is_observed && i < burst.tx_used; i++)
         end_tell(world, end, &world->tx[i]);
     if (seals)
         world_seals_send(world->seals, end, &burst);
     for (unsigned i = 0; TORC_UNLIKELY(translates) && i < burst.tx_used; i++)
         world->tx[i].to = world_destination(world, end, world->tx[i].to);
-    if (TORC_UNLIKELY(world->train != NULL))
+    if (!is_plain && world->train != NULL)
         world_send_trains(world, end, burst.tx_used);
     else
         for (unsigned i = 0; i < burst.tx_used; i++)
@@ -359,7 +360,7 @@ static inline __attribute__((always_inline)) void end_step_as(
 
 static __attribute__((flatten)) void end_step(struct world *world, struct world_end *end)
 {
-    if (world->hear == NULL && world->rewrite == NULL && world->seals == NULL && !world->translates)
+    if (world->hear == NULL && world->rewrite == NULL && world->is_bare)
         end_step_as(world, end, true);
     else
         end_step_as(world, end, false);
