@@ -198,6 +198,7 @@ static bool store(
         record = spare(m, place, WORTH_AHEAD);
     else if (record == NULL && is_newer_stale(&next, newest))
         record = spare(m, place, WORTH_NEWEST);
+    /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): `next` began as a copy of it */
     if (record == NULL || memcmp(record, &next, sizeof next) == 0)
         return true;
     const bool loses_newest = record == newest && is_newer_stale(newest, &next);
