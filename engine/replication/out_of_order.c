@@ -11,7 +11,7 @@
  * quota or to close a session. Such entries have neither key nor value, and each chain gets one at
  * a time, so they leave nearly all of the reserve free.
  */
-__attribute__((noinline, cold)) bool chain_reserve_accepts(
+__attribute__((noinline)) bool chain_reserve_accepts(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
     return bytes == sizeof(struct wire_entry) && chain->log.last == chain->committed &&
