@@ -20,7 +20,7 @@ fuzz_wire = executable('fuzz-wire',
     '../../engine/seal/receive.c', '../../engine/seal/refusal.c', '../../drivers/net/ether/frame_build.c',
     '../../drivers/net/ether/frame_neighbours.c', '../../drivers/net/ether/frame_parse.c',
     '../../tools/daemon/probe/probe.c', '../../tools/daemon/probe/syncs.c', '../../tools/daemon/probe/traffic.c'),
-  link_with: wire_samples, dependencies: [engine_dep, crypt_dep, host_dep, jansson, cmocka_as_is],
+  link_with: wire_samples, dependencies: [engine_dep, crypt_dep, host_config_dep, jansson, cmocka_as_is],
   c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
 wire_corpus = custom_target('wire-corpus', output: 'wire-corpus.done',
   command: [executable('make-wire-corpus', files('wire_corpus.c'), link_with: wire_samples,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/disk/open.h"
 #include "tests/fuzz/wire_fuzz.h"
 #include "tools/daemon/probe/probe.h"
 #include "tools/daemon/probe/traffic.h"
@@ -36,6 +37,19 @@ int host_trace_start(struct host_trace *trace)
 void host_trace_end(struct host_trace *trace)
 {
     (void)trace;
+}
+
+int host_disk_open(const struct torc_node *node, struct disk_posix_config *config,
+    struct torc_disk **opened, char *why, size_t why_bytes)
+{
+    (void)node, (void)config, (void)opened;
+    (void)snprintf(why, why_bytes, "this host has no disk");
+    return -1;
+}
+
+void disk_leave_thread(struct torc_disk *disk, uint32_t stream)
+{
+    (void)disk, (void)stream;
 }
 
 int host_watcher_start(struct host_watcher *watcher)
