@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The host's threads read the logs that a simulated node wrote (rule J3). They must restore what
- * one thread does, and share the work evenly.
+ * one thread does, and share the work evenly. If the logs do not fit into the node's memory, the
+ * message must say what to do.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,12 +11,14 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <torc/error.h>
 
 #include "drivers/host/host.h"
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/load.h"
 #include "tests/harness/pages.h"
+#include "tests/harness/scar.h"
 #include "tests/harness/world_inside.h"
 
 #define PARTITIONS 32u
@@ -79,10 +82,16 @@ static uint64_t digest_of(const struct node *node)
     return all;
 }
 
-static void restore_with(struct world *world, unsigned workers, uint64_t digest)
+/* A host's node with the configuration and the disk of the simulated one, before its restore. */
+struct host {
+    struct torc_node *node;
+    void *memory;
+    uint64_t bytes;
+};
+
+static struct host host_new(struct world *world, unsigned workers)
 {
     struct torc_node *node = calloc(1, sizeof *node);
-    char error[TORC_NODE_ERROR_BYTES];
     const char *why = NULL;
     world->plan->member[0].workers = (uint16_t)workers;
     const uint64_t bytes = node_memory_bytes(&world->node[1].config, NULL, &why);
@@ -92,6 +101,21 @@ static void restore_with(struct world *world, unsigned workers, uint64_t digest)
     node->disk = world_disk(world, 1);
     host_trace_init(&node->trace, NULL, NULL);
     assert_int_equal(sched_getaffinity(0, sizeof(cpu_set_t), &node->cores.workers), 0);
+    return (struct host){node, memory, bytes};
+}
+
+static void host_free(struct host host)
+{
+    host_trace_end(&host.node->trace);
+    pages_give(host.memory, host.bytes);
+    free(host.node);
+}
+
+static void restore_with(struct world *world, unsigned workers, uint64_t digest)
+{
+    const struct host host = host_new(world, workers);
+    struct torc_node *node = host.node;
+    char error[TORC_NODE_ERROR_BYTES];
     disk_ops = node->disk->ops;
     struct torc_disk_ops ops = *disk_ops;
     ops.read = counted_read;
@@ -103,9 +127,7 @@ static void restore_with(struct world *world, unsigned workers, uint64_t digest)
     assert_int_equal(node_restore_report(node->engine)->vnodes, PARTITIONS);
     assert_int_equal(digest_of(node->engine), digest);
     assert_non_null(strstr(node->progress_line, " replayed"));
-    host_trace_end(&node->trace);
-    pages_give(memory, bytes);
-    free(node);
+    host_free(host);
 }
 
 static void threads_restore_the_same_and_share_the_work(void **state)
@@ -128,9 +150,40 @@ static void threads_restore_the_same_and_share_the_work(void **state)
     assert_in_range(most, 1, all * 12 / 10 / WRITERS);
 }
 
+/* Restores the logs with memory for so many quotas in each worker. */
+static int restore_into(struct world *world, uint32_t quotas, char error[TORC_NODE_ERROR_BYTES])
+{
+    world_memory(world, 1, quotas);
+    const struct host host = host_new(world, WRITERS);
+    const int result = host_disk_restore(host.node, error, TORC_NODE_ERROR_BYTES);
+    host_free(host);
+    return result;
+}
+
+/* Damage can bring deleted keys back, so it may not help to set the memory back to what it was.
+ * This test comes last, since it damages the logs. */
+static void a_lack_of_memory_gets_other_advice_if_a_log_is_damaged(void **state)
+{
+    struct world *world = *state;
+    char error[TORC_NODE_ERROR_BYTES];
+    world_kill(world, 1);
+    assert_int_equal(restore_into(world, 1, error), -TORC_ENOMEM);
+    assert_non_null(strstr(error, "holds more than fits into memory: set memory.total and"));
+    assert_null(strstr(error, "damaged"));
+
+    assert_int_equal(scar_delete_files(world, 1, TORC_DISK_STREAM_WORKER, SCAR_NEWEST), 1);
+    assert_int_equal(restore_into(world, 1, error), -TORC_ENOMEM);
+    assert_non_null(strstr(error, "holds more than fits into memory, and is damaged"));
+    assert_non_null(strstr(error, "raise memory.total"));
+    assert_non_null(strstr(error, "shows details")); /* the message is not cut off */
+    assert_int_equal(restore_into(world, PARTITIONS, error), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(threads_restore_the_same_and_share_the_work)};
+        cmocka_unit_test(threads_restore_the_same_and_share_the_work),
+        cmocka_unit_test(a_lack_of_memory_gets_other_advice_if_a_log_is_damaged),
+    };
     return cmocka_run_group_tests(tests, write_logs, free_logs);
 }
