@@ -185,10 +185,3 @@ bool plan_workers_continue(void *scratch, plan_budget *budget)
     }
     return true;
 }
-
-void plan_workers(const struct plan_input *in, plan_worker_of *worker_of, void *context,
-    void *scratch, struct plan_chain *target)
-{
-    plan_workers_begin(in, worker_of, context, scratch, target);
-    (void)plan_workers_continue(scratch, &(plan_budget){PLAN_UNLIMITED});
-}

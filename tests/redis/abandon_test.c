@@ -114,7 +114,8 @@ static void say(struct connection *connection, const char *text)
     sim.door.budget.max = memory;
     assert_true(strlen(text) < space);
     memcpy(to, text, strlen(text) + 1);
-    connection_received(connection, strlen(text));
+    connection_hold_received(connection, strlen(text));
+    connection_run_received(connection);
 }
 
 /* Writes the request of a new call with the form and logs of `model`. Returns its end. */

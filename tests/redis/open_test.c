@@ -38,7 +38,8 @@ static void say(unsigned who, const char *text)
         assert_true(bytes != 0);
         bytes = bytes < left ? bytes : left;
         memcpy(to, text, bytes);
-        connection_received(users[who].connection, bytes);
+        connection_hold_received(users[who].connection, bytes);
+        connection_run_received(users[who].connection);
     }
 }
 

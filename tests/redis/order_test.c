@@ -79,7 +79,8 @@ static void say(struct user *user, const char *text)
         assert_non_null(to);
         space = space < left ? space : left;
         memcpy(to, text, space);
-        connection_received(user->connection, space);
+        connection_hold_received(user->connection, space);
+        connection_run_received(user->connection);
     }
 }
 

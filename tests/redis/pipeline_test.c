@@ -34,7 +34,8 @@ static bool push(struct table *table, const char *text)
             return false;
         space = space < left ? space : left;
         memcpy(to, text, space);
-        connection_received(table->connection, space);
+        connection_hold_received(table->connection, space);
+        connection_run_received(table->connection);
     }
     return true;
 }

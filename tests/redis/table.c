@@ -94,7 +94,8 @@ void say_bytes(struct table *table, const char *bytes, size_t count, size_t at_o
         space = space < at_once ? space : at_once;
         space = space < count ? space : count;
         memcpy(to, bytes, space);
-        connection_received(table->connection, space);
+        connection_hold_received(table->connection, space);
+        connection_run_received(table->connection);
         bytes += space;
         count -= space;
     }

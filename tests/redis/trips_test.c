@@ -114,7 +114,8 @@ static void say(struct connection *connection, const char *lines)
     char *to = (char *)connection_space(connection, &space);
     const size_t bytes = (size_t)snprintf(to, space, "%s\n", lines);
     assert_true(bytes < space);
-    connection_received(connection, bytes);
+    connection_hold_received(connection, bytes);
+    connection_run_received(connection);
 }
 
 static bool has_replies(struct world *unused, void *context)

@@ -116,7 +116,8 @@ static void say(unsigned who, const char *line)
             uint8_t *to = connection_space(user[who], &bytes);
             bytes = bytes < strlen(at) ? bytes : strlen(at);
             memcpy(to, at, bytes);
-            connection_received(user[who], bytes);
+            connection_hold_received(user[who], bytes);
+            connection_run_received(user[who]);
             at += bytes;
         }
 }

@@ -158,7 +158,8 @@ static void speak(struct user *user)
     memcpy(to, user->text + user->sent, bytes);
     user->sent += bytes;
     user->since_ns = sim.door.now_ns;
-    connection_received(user->connection, bytes);
+    connection_hold_received(user->connection, bytes);
+    connection_run_received(user->connection);
 }
 
 /* Returns the end of the reply at `at`. *last is its last line, or the text of its last string. */

@@ -226,12 +226,6 @@ void connection_run_received(struct connection *connection)
     work(connection);
 }
 
-void connection_received(struct connection *connection, size_t bytes)
-{
-    connection_hold_received(connection, bytes);
-    connection_run_received(connection);
-}
-
 void connection_resume(struct connection *connection)
 {
     work(connection);

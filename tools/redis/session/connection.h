@@ -172,10 +172,8 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes);
 /* False: connection_space has none until the connection is touched. */
 bool connection_wants_bytes(const struct connection *connection);
 
-/* So many bytes came in there. */
-void connection_received(struct connection *connection, size_t bytes);
-
-/* The same in two steps. Between them, the connection begins and ends no command. */
+/* Call both when so many bytes have come in there. Between these two steps, the connection begins
+ * and ends no command. */
 void connection_hold_received(struct connection *connection, size_t bytes);
 void connection_run_received(struct connection *connection);
 

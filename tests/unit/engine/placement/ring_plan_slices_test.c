@@ -41,7 +41,8 @@ static void compare_targets(struct planned *planned)
     struct plan_report report;
     unsigned slices = 0;
     planned_target(planned);
-    plan_workers(in, worker_of, NULL, planned->scratch, planned->target);
+    plan_workers_begin(in, worker_of, NULL, planned->scratch, planned->target);
+    assert_true(plan_workers_continue(planned->scratch, &(plan_budget){PLAN_UNLIMITED}));
 
     plan_target_begin(in, planned->scratch, target);
     for (bool is_done = false; !is_done; slices++) {

@@ -65,6 +65,12 @@ static uint64_t changes(const struct planned *planned)
     return sum;
 }
 
+static void even_out(struct planned *planned)
+{
+    plan_workers_begin(&planned->in, worker_of, NULL, planned->scratch, planned->target);
+    assert_true(plan_workers_continue(planned->scratch, &(plan_budget){PLAN_UNLIMITED}));
+}
+
 static void workers_become_even_by_the_same_moves(void **state)
 {
     (void)state;
@@ -73,7 +79,7 @@ static void workers_become_even_by_the_same_moves(void **state)
     add_member(&planned, WORKERS);
     const uint64_t before = changes(&planned);
     assert_true(most_kept(&planned) > mean + 2);
-    plan_workers(&planned.in, worker_of, NULL, planned.scratch, planned.target);
+    even_out(&planned);
     assert_in_range(most_kept(&planned), mean, mean + 1);
     assert_int_equal(changes(&planned), before);
     planned_free(&planned);
@@ -86,7 +92,7 @@ static void members_with_one_worker_keep_their_target(void **state)
     struct planned planned;
     add_member(&planned, 1);
     memcpy(before, planned.target, sizeof before);
-    plan_workers(&planned.in, worker_of, NULL, planned.scratch, planned.target);
+    even_out(&planned);
     assert_memory_equal(planned.target, before, sizeof before);
     planned_free(&planned);
 }
