@@ -11,14 +11,6 @@
 #include "lib/backup/selection.h"
 #include "lib/client/client_host.h"
 
-static bool is_served(const struct ring *ring, uint32_t place)
-{
-    for (uint32_t i = 0; i < ring->chain_length[place]; i++)
-        if (ring_member_serves(ring->member[ring_chain(ring, place)[i].member].state))
-            return true;
-    return false;
-}
-
 json_t *reset_candidates(
     const struct cli *cli, struct torc_client *client, const struct torc_change *what)
 {
@@ -29,7 +21,7 @@ json_t *reset_candidates(
         const struct ring_class *class = ring_class_of(ring, place);
         const uint32_t name = (uint32_t) class->number << 16 | (place - class->first);
         if (name >= what->first && name <= what->last && !ring_class_is_retired(class) &&
-            !is_served(ring, place))
+            !backup_has_replica(ring, place))
             json_array_append_new(names, json_integer(name));
     }
     return names;
