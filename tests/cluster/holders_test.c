@@ -1,113 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Read-only chains and their holders (N1 to N7, M9, D13 to D15). Unless a test says otherwise, it
- * has a pair with a witness, one partition, and min_members 2.
+ * Read-only chains and their holders (N1 to N7, M9). divide_holders_test.c has those of a split.
  */
 #include "drivers/disk/sim.h"
 #include "engine/replication/stale.h"
-#include "tests/cluster/lending_fixture.h"
-#include "tests/harness/divide.h"
+#include "tests/cluster/holders_fixture.h"
 #include "tests/harness/group.h"
-#include "tests/harness/health.h"
-#include "tests/harness/ledger.h"
 #include "tests/harness/scar.h"
 #include "tests/harness/upgrade.h"
 
-#define S       (1000 * MS)
-#define DISK    RING_DURABILITY_DISK
 #define SALVAGE RING_ON_LOSS_SALVAGE
-
-struct scene {
-    struct world *world;
-    struct hand hand;
-    unsigned head, tail; /* ids, as partition 0 began */
-};
-
-static struct vnode_set *set_of(struct world *world, unsigned id)
-{
-    return &world_node(world, id)->worker[0]->vnodes;
-}
-
-static void check_ledger(void *world, unsigned id, unsigned worker)
-{
-    const struct vnode_set *set = &world_node(world, id)->worker[worker]->vnodes;
-    if (set->ledger.is_open && ledger_fault(set) != NULL)
-        fail_msg("node %u: %s", id, ledger_fault(set));
-}
-
-static void check_state(void *world, unsigned id)
-{
-    assert_true(state_sound(world_state(world, id)));
-}
-
-/* Keys 0 and 1 have the value 1. */
-static struct scene scene_of(struct world_config config)
-{
-    if (config.nodes == 0) {
-        config.nodes = config.witness = 3;
-        config.replicas = 2;
-    }
-    config.partitions = config.partitions != 0 ? config.partitions : 1;
-    config.class.min_members = config.class.min_members != 0 ? config.class.min_members : 2;
-    config.heartbeat_ns = 10 * MS;
-    config.lease_ns = 100 * MS;
-    config.restart_wait_ns = WORLD_NO_RESTART_WAIT;
-    config.large_logs = true;
-    struct scene scene = {.world = new_world(config)};
-    world_watch(scene.world, check_ledger, scene.world);
-    world_watch_control(scene.world, check_state, scene.world);
-    world_run(scene.world, 300 * MS);
-    scene.head = divide_member(scene.world, 0, 0);
-    scene.tail = divide_member(scene.world, 0, world_newest(scene.world)->chain[0].length - 1u);
-    scene.hand = hand_new(scene.world, 2);
-    assert_true(hand_open(&scene.hand, 0, 1));
-    durable_put(&scene.hand, 0, 0, 1);
-    durable_put(&scene.hand, 0, 1, 1);
-    world_run(scene.world, 5 * MS);
-    return scene;
-}
-
-/* TIMED_OUT: no answer came. */
-static uint16_t status_of(struct scene *scene, uint16_t operation, unsigned key)
-{
-    char name[16];
-    hand_key(scene->world, 0, key, name);
-    const struct hand_reply reply =
-        hand_do(&scene->hand, 0, operation, name, operation == WIRE_OP_PUT ? "v2" : NULL, 0);
-    return reply.came ? reply.status : TORC_STATUS_TIMED_OUT;
-}
-
-static void cut_off(struct world *world, unsigned id)
-{
-    for (unsigned other = 1; other <= world->config.nodes; other++) {
-        world_cut(world, id, other, other != id);
-        world_cut(world, other, id, other != id);
-    }
-    world_run(world, S);
-}
-
-static void dies(struct world *world, unsigned id)
-{
-    world_kill(world, id);
-    world_run(world, S);
-}
-
-static void starts(struct world *world, unsigned id)
-{
-    world_start(world, id);
-    world_run(world, S);
-}
-
-static void heals(struct world *world)
-{
-    world_heal(world);
-    world_run(world, S);
-}
-
-static bool is_former(const struct world *world, unsigned id)
-{
-    return state_is_former(world_newest(world), 0, (uint16_t)(id - 1));
-}
 
 static bool serves(struct world *world, void *unused)
 {
@@ -134,13 +36,6 @@ static void reset(struct world *world)
         .verb = WIRE_VERB_RESET, .last = UINT32_MAX, .epoch = world_newest(world)->epoch};
     assert_int_equal(operator_ask(world, &all).status, TORC_STATUS_OK);
     world_run(world, S);
-}
-
-static void ends_without_loss(struct scene *scene)
-{
-    assert_int_equal(world_newest(scene->world)->losses.count, 0);
-    assert_false(health_has(scene->world, HEALTH_CLUSTER, CONDITION(data_given_up)));
-    world_destroy(scene->world);
 }
 
 /* The loss is in the count, in the status, and once in the log of node 3. */
@@ -704,185 +599,6 @@ static void a_reset_partition_starts_with_the_quota_that_fits(void **unused)
     world_destroy(world);
 }
 
-/* ---- D13 to D15 ---- */
-
-static void a_split_commits_no_write_with_too_few_members(void **unused)
-{
-    (void)unused;
-    struct scene scene = scene_of((struct world_config){.places = 4});
-    struct tale_loss entries = {.type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
-    world_lose_if(scene.world, tale_lose, &entries);
-    assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_TIMED_OUT);
-    assert_int_equal(divide_ask(scene.world, 0, 2).status, TORC_STATUS_OK);
-    world_run(scene.world, 50 * MS);
-    world_kill(scene.world, scene.tail);
-    world_start(scene.world, scene.tail);
-    struct tale_loss joins = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
-    world_lose_if(scene.world, tale_lose, &joins);
-    assert_false(hand_wait(&scene.hand, scene.hand.number, S).came);
-    joins.count = 0;
-    divide_await_end(scene.world);
-    ends_without_loss(&scene);
-}
-
-static void ends_divided(struct scene *scene, uint64_t keys)
-{
-    divide_await_end(scene->world);
-    assert_int_equal(divide_keys(scene->world, 0) + divide_keys(scene->world, 1), keys);
-    ends_without_loss(scene);
-}
-
-/* Before the tail has divided or after it, either member is cut off or crashes. The other one
- * stays, or loses its copy. */
-static void a_member_that_leaves_during_a_split_stays_a_holder(void **unused)
-{
-    (void)unused;
-    enum { LATE = 1, HEAD = 2, OTHER_IS_LOST = 4, CRASH = 8, CASES = 16, KEYS = 12 };
-    for (unsigned how = 0; how < CASES; how++) {
-        struct scene scene = scene_of((struct world_config){
-            .places = 4, .class.durability = (how & CRASH) != 0 ? DISK : 0, .trust_sync = true});
-        struct world *world = scene.world;
-        const unsigned leaver = (how & HEAD) != 0 ? scene.head : scene.tail, other = 3 - leaver;
-        for (unsigned key = 2; key < KEYS; key++)
-            durable_put(&scene.hand, 0, key, 1);
-        divide_until_pause(world);
-        struct tale_loss commits = {.type = WIRE_FRAME_COMMITTED, .skip = 1, .count = UINT32_MAX};
-        world_lose_if(world, tale_lose, &commits);
-        if ((how & LATE) != 0)
-            divide_await_step(world, scene.tail, VNODE_DIVISION_DONE);
-        if ((how & CRASH) != 0)
-            world_kill(world, leaver);
-        cut_off(world, leaver);
-        commits.count = 0;
-        assert_true(is_former(world, leaver));
-        if ((how & OTHER_IS_LOST) != 0)
-            world_kill(world, other);
-        if ((how & CRASH) != 0)
-            world_start(world, leaver);
-        heals(world);
-        if ((how & OTHER_IS_LOST) != 0) {
-            world_wipe(world, other);
-            world_start(world, other);
-        }
-        ends_divided(&scene, KEYS);
-    }
-}
-
-/* Rule 6: the holder's vnode stays in its old chain epoch, and its node may get a lease again. */
-static void a_holder_that_has_split_gives_up_its_reads(void **unused)
-{
-    (void)unused;
-    struct scene scene = scene_of((struct world_config){.places = 4});
-    struct world *world = scene.world;
-    divide_until_pause(world);
-    struct tale_loss commits = {.type = WIRE_FRAME_COMMITTED, .skip = 1, .count = UINT32_MAX};
-    world_lose_if(world, tale_lose, &commits);
-    divide_await_step(world, scene.tail, VNODE_DIVISION_DONE);
-    cut_off(world, scene.tail);
-    commits.count = 0;
-
-    const struct vnode_set *set = set_of(world, scene.tail);
-    const uint32_t vnode = set->by_place[0];
-    const uint64_t epoch = set->chains.chain[vnode].epoch;
-    world_heal(world);
-    for (unsigned i = 0; i < 1000000 && set->ring->chain_epoch[0] == epoch; i++)
-        world_run(world, MS / 1000);
-    assert_int_equal(set->chains.chain[vnode].epoch, epoch);
-    assert_int_equal(set->vnode[vnode].gave_up, epoch);
-    divide_await_end(world);
-    ends_without_loss(&scene);
-}
-
-/* Keeps one node moving keys, as a large partition would. */
-static void prolong_move(void *slow_set, unsigned id, unsigned worker)
-{
-    (void)id;
-    (void)worker;
-    ((struct vnode_set *)slow_set)->division->move.cursor = 0;
-}
-
-/* One member has split. The other still moves keys, while a write to another partition takes its
- * commit indexes to the disk. Then it crashes, or all nodes do. */
-static void a_member_that_crashes_while_keys_move_splits_at_the_same_entry(void **unused)
-{
-    (void)unused;
-    enum { HEAD = 1, ALL = 2, CASES = 4, KEYS = 2000 };
-    for (unsigned how = 0; how < CASES; how++) {
-        struct world *world = divide_world((struct world_config){.witness = 3,
-            .replicas = 2,
-            .partitions = 2,
-            .heartbeat_ns = 10 * MS,
-            .lease_ns = 100 * MS,
-            .large_logs = true,
-            .class = {.durability = DISK, .min_members = 2, .kv_blocks = 8000}});
-        struct scene scene = {.world = world, .hand = hand_new(world, 2)};
-        const unsigned slow = divide_member(world, 0, (how & HEAD) != 0 ? 0 : 1);
-        assert_true(hand_open(&scene.hand, 0, 1));
-        for (unsigned key = 0; key < KEYS; key++)
-            durable_put(&scene.hand, 0, key, 1);
-        world_watch(world, prolong_move, set_of(world, slow));
-        divide_until_pause(world);
-        divide_await_step(world, 3 - slow, VNODE_DIVISION_DONE);
-        divide_await_step(world, slow, VNODE_DIVISION_MOVES);
-        assert_true(hand_open(&scene.hand, 1, 2));
-        assert_int_equal(set_of(world, slow)->division->step, VNODE_DIVISION_MOVES);
-        world_watch(world, check_ledger, world);
-        for (unsigned id = 1; id <= 3; id++) {
-            if (id == slow || (how & ALL) != 0) {
-                world_kill(world, id);
-                world_start(world, id);
-            }
-        }
-        world_run(world, S);
-        divide_await_end(world);
-        scene.hand = hand_new(world, 3); /* the first one may get its last answer again */
-        assert_true(hand_open(&scene.hand, 2, 3));
-        assert_int_equal(divide_keys(world, 0) + divide_keys(world, 2), KEYS);
-        ends_without_loss(&scene);
-    }
-}
-
-/* With three replicas, one node fails for good, or all crash and only two return. */
-static void one_failure_among_three_stops_no_split(void **unused)
-{
-    (void)unused;
-    for (unsigned step = VNODE_DIVISION_READY; step <= VNODE_DIVISION_DONE; step += 2) {
-        for (unsigned how = 0; how < 6; how++) {
-            struct scene scene =
-                scene_of((struct world_config){.nodes = 3, .places = 4, .class.durability = DISK});
-            struct world *world = scene.world;
-            const unsigned lost = how % 3 + 1;
-            divide_until_pause(world);
-            divide_await_step(world, scene.tail, step);
-            world_kill(world, lost);
-            for (unsigned id = 1; id <= 3 && how >= 3; id++) {
-                if (id != lost) {
-                    world_kill(world, id);
-                    world_start(world, id);
-                }
-            }
-            world_run(world, S);
-            assert_int_equal(world_newest(world)->places, 2);
-            for (uint32_t p = 0; p < 2; p++)
-                assert_true(hand_open(&scene.hand, p, 2 + p));
-            assert_int_equal(divide_keys(world, 0) + divide_keys(world, 1), 2);
-            ends_without_loss(&scene);
-        }
-    }
-}
-
-static void a_split_goes_on_once_its_former_member_is_removed(void **unused)
-{
-    (void)unused;
-    struct scene scene = scene_of((struct world_config){.nodes = 3, .replicas = 2, .places = 4});
-    divide_until_pause(scene.world);
-    dies(scene.world, scene.tail);
-    assert_int_equal(world_newest(scene.world)->places, 1);
-    const struct wire_admin removal = {.verb = WIRE_VERB_REMOVE, .id = scene.tail};
-    assert_int_equal(operator_ask(scene.world, &removal).status, TORC_STATUS_OK);
-    ends_divided(&scene, 2);
-}
-
 TEST_GROUP(holders)
 {
     const struct CMUnitTest tests[] = {
@@ -910,12 +626,6 @@ TEST_GROUP(holders)
         cmocka_unit_test(each_way_to_start_empty_is_reported),
         cmocka_unit_test(the_loss_of_all_files_is_reported_as_a_loss_of_all_data),
         cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
-        cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
-        cmocka_unit_test(a_member_that_leaves_during_a_split_stays_a_holder),
-        cmocka_unit_test(a_holder_that_has_split_gives_up_its_reads),
-        cmocka_unit_test(a_member_that_crashes_while_keys_move_splits_at_the_same_entry),
-        cmocka_unit_test(one_failure_among_three_stops_no_split),
-        cmocka_unit_test(a_split_goes_on_once_its_former_member_is_removed),
         cmocka_unit_test(a_new_leader_strikes_off_no_holder_for_a_member_that_is_dead),
         cmocka_unit_test(no_holder_is_struck_off_for_a_member_that_has_just_died),
     };
