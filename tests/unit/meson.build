@@ -101,7 +101,7 @@ test_backup_counts = executable('test-backup-counts', files('tools/backup_counts
   dependencies: [backup_dep, group_dep])
 test('unit-backup-counts', test_backup_counts, args: 'backup_counts', suite: 'unit')
 test('unit-merge', executable('test-merge', files('lib/backup/merge_test.c'), c_args: '-D_GNU_SOURCE',
-  dependencies: [backup_dep, group_dep]), args: 'merge', suite: 'unit')
+  link_args: '-Wl,--wrap=calloc', dependencies: [backup_dep, group_dep]), args: 'merge', suite: 'unit')
 test('unit-backup-members', executable('test-backup-members', files('lib/backup/backup_members_test.c'),
   c_args: '-D_GNU_SOURCE', dependencies: [backup_dep, group_dep]), args: 'backup_members', suite: 'unit')
 # The worker's loop alone: the engine and the drivers are played.

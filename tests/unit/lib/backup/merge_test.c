@@ -324,6 +324,40 @@ static void forged_chunks_fail_a_merge(void **unused)
     assert_int_equal(merge_by_hand(ONE_SLICE), FAILED);
 }
 
+/* The linker calls this for calloc. */
+static bool refuses_memory;
+void *refusing_calloc(size_t count, size_t bytes) __asm__("__wrap_calloc");
+void *real_calloc(size_t count, size_t bytes) __asm__("__real_calloc");
+__attribute__((used)) void *refusing_calloc(size_t count, size_t bytes)
+{
+    return refuses_memory ? NULL : real_calloc(count, bytes);
+}
+
+static bool read_and_refuse_memory(
+    void *context, const struct merge_chunk *chunk, struct torc_bytes *records)
+{
+    refuses_memory = true;
+    return read_chunk(context, chunk, records);
+}
+
+static void a_lack_of_memory_fails_a_merge(void **unused)
+{
+    (void)unused;
+    struct backup_job job = {0};
+    struct merge full = {.writer = backup_create_scratch(&job, -1, "none"), .chunks = 1u << 31};
+    assert_false(merge_add(&full, (struct merge_chunk){0}));
+    assert_int_equal(job.error, -TORC_ENOMEM);
+    backup_destroy(full.writer);
+
+    begin_by_hand();
+    begin_chunk(0);
+    add_homes(1u << 24, 1);
+    by_hand.read = read_and_refuse_memory;
+    const size_t bytes = merge_by_hand(ONE_SLICE);
+    refuses_memory = false;
+    assert_int_equal(bytes, FAILED);
+}
+
 TEST_GROUP(merge)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +366,7 @@ TEST_GROUP(merge)
         cmocka_unit_test(slices_read_only_their_chunks_and_stop_at_an_error),
         cmocka_unit_test(a_list_that_is_too_long_is_divided),
         cmocka_unit_test(forged_chunks_fail_a_merge),
+        cmocka_unit_test(a_lack_of_memory_fails_a_merge),
     };
     return GROUP_RUN(tests);
 }
