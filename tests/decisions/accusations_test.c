@@ -247,6 +247,33 @@ static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused
     CASE(report_silence(B, D, 200), report_silence(B, STRANGER, 200), !is_stuck(B));
 }
 
+/* The leader cancels a transfer by another one, to itself. */
+static void only_leaving_a_member_behind_cancels_a_transfer_of_the_lead(void **unused)
+{
+    (void)unused;
+    CASE(around.transfer_to = ID(C), accuse(D, C), left_behind() == C && around.transfers == 1);
+    CASE(around.transfer_to = ID(B), returns() && around.transfers == 0);
+}
+
+/* C has kept relapsing for that time, and has lagged for that share of the last two minutes. */
+static bool is_replaced(uint64_t for_ns, uint16_t percent)
+{
+    row[C].share.relapsing_ns = for_ns != 0 ? membership_now(m) - for_ns : 0;
+    for (unsigned i = 0; i < LAG_SHARE_PERIODS; i++)
+        row[C].share.ms[i] = 150 * percent;
+    return lagging_is_replaced(m, C);
+}
+
+/* F17 */
+static void a_member_that_lags_most_of_the_time_is_replaced(void **unused)
+{
+    (void)unused;
+    CASE(leave_c_behind(), is_replaced(AWAY_NS + 1, 51) && !is_replaced(AWAY_NS + 1, 50));
+    THEN(!is_replaced(AWAY_NS, 51) && !is_replaced(0, 51));
+    CASE(!is_replaced(AWAY_NS + 1, 51));
+    THEN(isolate(C), is_replaced(AWAY_NS + 1, 20));
+}
+
 TEST_GROUP(accusations)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +292,8 @@ TEST_GROUP(accusations)
         cmocka_unit_test(a_lagging_member_keeps_its_chains_until_others_can_replace_it),
         cmocka_unit_test(a_lagging_holder_displaces_no_joiner_that_keeps_up_again),
         cmocka_unit_test(a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease),
+        cmocka_unit_test(only_leaving_a_member_behind_cancels_a_transfer_of_the_lead),
+        cmocka_unit_test(a_member_that_lags_most_of_the_time_is_replaced),
     };
     return GROUP_RUN(tests);
 }

@@ -136,6 +136,20 @@ static void without_read_leases_a_promoted_member_sends_sync_at_once(void **unus
         !chain_is_open(rig.chain) && is_due(CHAIN_DUE_SYNC));
 }
 
+static void only_a_tail_that_does_not_stream_answers_writers(void **unused)
+{
+    (void)unused;
+    struct chain_place tail = {.epoch = EPOCH + 1,
+        .position = 1,
+        .length = 2,
+        .joined = 1,
+        .link = {[CHAIN_UP] = A, [CHAIN_DOWN] = C}};
+    CASE(new_epoch("ADB"), !rig.chain->answers);
+    CASE(chain_change(rig.chains, 0, &tail), rig.chain->answers);
+    tail.read_only = tail.streams = true;
+    CASE(chain_change(rig.chains, 0, &tail), !rig.chain->answers);
+}
+
 TEST_GROUP(commit)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +159,7 @@ TEST_GROUP(commit)
         cmocka_unit_test(a_joiner_confirms_only_what_it_can_keep),
         cmocka_unit_test(sync_passes_from_the_head_to_the_tail),
         cmocka_unit_test(without_read_leases_a_promoted_member_sends_sync_at_once),
+        cmocka_unit_test(only_a_tail_that_does_not_stream_answers_writers),
     };
     return GROUP_RUN(tests);
 }

@@ -32,8 +32,7 @@ static void allocate(void)
     state = &m->state;
     state_create(state, &case_arena, PLACES_MAX, TORC_REPLICAS_MAX, SLOTS_MAX);
     lag_create(m, &case_arena);
-    MAKE(m->isolation.record, SLOTS_MAX);
-    MAKE(m->isolation.life, SLOTS_MAX);
+    view_create(m, &case_arena);
     MAKE(m->leader.leaving, SLOTS_MAX);
     MAKE(m->leader.awaited_ns, PLACES_MAX);
     MAKE(m->leader.copies, (size_t)PLACES_MAX * STATE_HOLDERS_MAX);
@@ -208,6 +207,7 @@ PLAYED(int, consensus_event, struct membership *node, struct raft_event *event)
     around.campaigns += event->kind == RAFT_EVENT_CAMPAIGN;
     around.doubts += event->kind == RAFT_EVENT_DOUBT;
     around.trusts += event->kind == RAFT_EVENT_TRUST;
+    around.transfers += event->kind == RAFT_EVENT_TRANSFER;
     return 0;
 }
 

@@ -28,12 +28,13 @@ struct around {
 
     /* What the node has done. */
     uint32_t sent_to;
-    unsigned campaigns, doubts, trusts; /* events for Raft */
+    unsigned campaigns, doubts, trusts, transfers; /* events for Raft */
     union {
         uint8_t bytes[COMMAND_BYTES];
         struct command_lag lag;
         struct command_max_lag max_lag;
         struct command_logs logs;
+        struct command_batch batch;
     } proposed;
 };
 

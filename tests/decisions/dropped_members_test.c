@@ -144,6 +144,20 @@ static void it_consults_them_for_whole_chain_epochs(void **unused)
     CASE(chain->flags |= STATE_CHAIN_SEEKS, stops_consulting());
 }
 
+static void drop_successor_of_head(void)
+{
+    state_chain_cut(state, 0, 1);
+}
+
+static void it_remembers_the_last_two_that_are_no_holders(void **unused)
+{
+    (void)unused;
+    CASE(class->replicas = 5, set_chain("ACDEF"), drop_successor_of_head(),
+        drop_successor_of_head(), remembers(BIT(C) | BIT(D)));
+    THEN(drop_successor_of_head(), chain->dropped.count == 2 && remembers(BIT(D) | BIT(E)));
+    THEN(state_holder_leaves(state, 0, 1), remembers(BIT(D) | BIT(E)) && chain_is("A/F"));
+}
+
 TEST_GROUP(dropped_members)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +167,7 @@ TEST_GROUP(dropped_members)
         cmocka_unit_test(logs_that_cannot_be_compared_wait_for_all_holders),
         cmocka_unit_test(a_chain_on_disk_remembers_until_it_is_complete),
         cmocka_unit_test(it_consults_them_for_whole_chain_epochs),
+        cmocka_unit_test(it_remembers_the_last_two_that_are_no_holders),
     };
     return GROUP_RUN(tests);
 }

@@ -136,6 +136,16 @@ static void only_the_sole_survivor_of_a_forced_recovery_commits_alone(void **unu
     CASE(recovers_as("AB", "AB") && !has(STATE_CHAIN_FORCED) && chain->epoch <= state->epoch);
     CASE(class->min_members = 1, recovers_as("A", "A") && chain->epoch > state->epoch);
     CASE(lose(B), recovers_as("AB", "AB") && has(STATE_CHAIN_FORCED));
+    CASE(class->min_members = 1, becomes("A", "A") && chain->epoch == EPOCH);
+}
+
+/* F5 */
+static void it_waits_for_a_lagging_former_member_only_below_its_floor(void **unused)
+{
+    (void)unused;
+    CASE(mark_lagging(C), becomes("AB/C", "AB"));
+    THEN(class->min_members = 1, becomes("A/C", "A/C"));
+    CASE(mark_lagging(C), state->level = LEVEL_0_5, becomes("AB/C", "AB/C"));
 }
 
 TEST_GROUP(former_members)
@@ -150,6 +160,7 @@ TEST_GROUP(former_members)
         cmocka_unit_test(a_chain_that_nobody_serves_keeps_its_copies_as_they_are),
         cmocka_unit_test(a_reset_ends_if_the_accepted_holder_fails),
         cmocka_unit_test(only_the_sole_survivor_of_a_forced_recovery_commits_alone),
+        cmocka_unit_test(it_waits_for_a_lagging_former_member_only_below_its_floor),
     };
     return GROUP_RUN(tests);
 }

@@ -64,6 +64,7 @@ static void a_member_may_lag_again_while_it_returns(void **unused)
         member[C].lag = WIRE_LAG_NONE, state_chain_lag(state, 0) == RING_LAG_RETURNS && may_lag(C));
     CASE(leave_c_behind(), class->min_members = 3, state_chain_lag(state, 0) == RING_LAG_RETURNS);
     CASE(leave_c_behind(), state_chain_drop(state, 0), state_chain_lag(state, 0) == RING_LAG_NONE);
+    CASE(leave_c_behind(), !may_lag(D)); /* it has no part in the chain */
 }
 
 /* True if the command changes the ring. */

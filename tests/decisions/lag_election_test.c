@@ -37,7 +37,7 @@ static void a_voter_doubts_an_accused_leader_that_does_not_answer(void **unused)
     CASE(accuse(C, A), isolate(A), !doubts());
     CASE(accuse(C, A), around.voters = BIT(A), !doubts());
     CASE(accuse(C, A), around.term++, around.leader = 0, !doubts());
-    CASE(accuse(C, B), m->lag.election.leader = ID(B), !doubts());
+    CASE(accuse(C, B), m->lag.election.leader = around.leader = ID(B), !doubts());
     CASE(accuse(C, STRANGER), m->lag.election.leader = ID(STRANGER), !doubts());
 }
 
@@ -95,6 +95,8 @@ static void it_follows_a_candidate_that_has_deposed_the_leader_and_lost(void **u
     CASE(around.vote = ID(C), around.leader = 0, step(0), m->lag.election.leader == ID(A));
     CASE(m->lag.election.leader = around.leader = 0, begin_term(0), step(40 * MS),
         around.campaigns == 0);
+    CASE(begin_term(ID(A)), accuse(C, A), doubts()); /* the leader has won the next term, too */
+    CASE(m->control->now_ns = MS, step(0), step(40 * MS), around.campaigns == 0);
 }
 
 static void only_a_leader_that_was_doubted_has_lagged(void **unused)
@@ -104,6 +106,10 @@ static void only_a_leader_that_was_doubted_has_lagged(void **unused)
     CASE(begin_term(ID(C)), m->lag.noise.id == 0);
     CASE(hear_doubt(C), member[A] = (struct state_member){0}, begin_term(ID(C)),
         m->lag.noise.id == 0);
+    CASE(hear_doubt(C), step(0), row[C].findings = (struct wire_lag_findings){0},
+        step(m->consensus.config.election_min_ns), begin_term(ID(C)), m->lag.noise.id == 0);
+    CASE(m->lag.election.leader = around.leader = 0, begin_term(ID(C)),
+        !m->lag.election.has_deposed);
 }
 
 TEST_GROUP(lag_election)

@@ -94,6 +94,9 @@ static void a_node_that_has_left_reports_when_its_read_leases_are_over(void **un
     CASE(change_chain("AC"), reported_after(1, 1000 * MS) == EPOCH); /* its clock may have jumped */
     THEN(change_chain("ACB"), change_chain("AC"), reported_after(5, 2 * MS) == EPOCH + 1);
     THEN(reported_after(6, 2 * MS) == EPOCH + 3);
+    CASE(change_chain("AC"), m->ring.adopted++, lag_release_step(m) < membership_now(m) + 2 * MS);
+    CASE(change_chain("AB"), !lag_has_adopted(m));
+    THEN(m->ring.adopted++, lag_has_adopted(m)); /* one that has stayed reports at once */
 }
 
 TEST_GROUP(lag_fence)

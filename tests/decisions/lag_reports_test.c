@@ -28,6 +28,7 @@ static void a_heartbeat_has_the_longest_silences_of_other_members(void **unused)
     CASE(silent[A] = 200, silent[C] = 100, silent[D] = 300, lag_own_silence(m)->count == 3);
     const struct wire_silent *longest = m->lag.silence.silent;
     THEN(longest[0].id == ID(D) && longest[1].id == ID(A) && longest[2].id == ID(C));
+    CASE(m->control->config.self = ID(STRANGER), silent[B] = 100, lag_own_silence(m)->mute == 1);
 }
 
 static void it_also_has_the_slowest_sync(void **unused)
@@ -156,6 +157,25 @@ static void a_doubt_ends_when_max_lag_is_turned_off(void **unused)
     THEN(m->consensus.phase = PHASE_RUNNING, asked(0), around.trusts == 1);
 }
 
+static bool reports_stuck_link(enum lag_verdict verdict, uint32_t mute_ms)
+{
+    measured[C].verdict = verdict;
+    measured[C].mute_ms = mute_ms;
+    pass(m->config.heartbeat_ns / 2);
+    return lag_own_silence(m)->mute == 1;
+}
+
+/* F13 */
+static void a_late_link_is_reported_as_silent_after_half_a_lease(void **unused)
+{
+    (void)unused;
+    CASE(reports_stuck_link(LAG_LINK, 200));
+    CASE(!reports_stuck_link(LAG_LINK, 199));
+    THEN(!reports_stuck_link(LAG_LINK, 200)); /* only an accuser looks again so soon */
+    CASE(accuse(B, C), !reports_stuck_link(LAG_LINK, 199) && reports_stuck_link(LAG_LINK, 200));
+    CASE(!reports_stuck_link(LAG_KEEPS_UP, 200));
+}
+
 TEST_GROUP(lag_reports)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +188,7 @@ TEST_GROUP(lag_reports)
         cmocka_unit_test(only_the_leader_asks_accusers_and_lagging_members),
         cmocka_unit_test(voters_ask_for_adopted_rings_but_not_all_members_at_once),
         cmocka_unit_test(a_doubt_ends_when_max_lag_is_turned_off),
+        cmocka_unit_test(a_late_link_is_reported_as_silent_after_half_a_lease),
     };
     return GROUP_RUN(tests);
 }

@@ -114,6 +114,8 @@ static void a_member_keeps_its_longer_time_until_a_copy_ends_without_it(void **u
     CASE(change_chain("AB+C"), mark_lagging(C), change_chain("AB"), apply(), interruptions() == 1);
     THEN(member[C].lag = WIRE_LAG_NONE, apply(), interruptions() == 1);
     THEN(pass(AWAY_NS), apply(), interruptions() == 0);
+    CASE(change_chain("ABC+D"), row[C].patience.interruptions = 23, hiccup(), hiccup(),
+        interruptions() == 24);
 }
 
 static void each_lag_counts_once_and_not_in_a_replay(void **unused)
@@ -124,6 +126,7 @@ static void each_lag_counts_once_and_not_in_a_replay(void **unused)
     CASE(m->control->config.incarnation++, mark_lagging(C), apply(), m->lag.lags == 0);
     CASE(apply(), leave_c_behind(), apply(), apply(), m->lag.short_ns == MS);
     THEN(state->max_lag.base_us = 0, apply(), m->lag.short_since_ns == 0);
+    CASE(leave_c_behind(), add_chain("ABD"), apply(), apply(), m->lag.short_ns == MS);
 }
 
 /* Returns how many relapses of the noise are counted after that change. */
@@ -142,6 +145,20 @@ static void only_a_rise_after_a_fall_is_a_relapse(void **unused)
     CASE(m->control->config.incarnation++, doubled(1) == 0);
 }
 
+static void a_member_that_goes_down_while_it_lags_has_not_returned(void **unused)
+{
+    (void)unused;
+    CASE(hiccup(), row[C].relapses.ended_ns == membership_now(m));
+    CASE(mark_lagging(C), apply(), mark_down(C), apply(), row[C].relapses.ended_ns == 0);
+}
+
+static void a_longer_setting_forgets_the_false_alarms(void **unused)
+{
+    (void)unused;
+    CASE(is_noise(B), apply(), is_noise(C));
+    THEN(state->max_lag.base_us *= 2, apply(), !is_noise(B));
+}
+
 TEST_GROUP(lag_table)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +169,8 @@ TEST_GROUP(lag_table)
         cmocka_unit_test(a_member_keeps_its_longer_time_until_a_copy_ends_without_it),
         cmocka_unit_test(each_lag_counts_once_and_not_in_a_replay),
         cmocka_unit_test(only_a_rise_after_a_fall_is_a_relapse),
+        cmocka_unit_test(a_member_that_goes_down_while_it_lags_has_not_returned),
+        cmocka_unit_test(a_longer_setting_forgets_the_false_alarms),
     };
     return GROUP_RUN(tests);
 }

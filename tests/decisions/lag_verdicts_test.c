@@ -202,6 +202,18 @@ static void a_neighbour_lags_while_it_lacks_the_ring_of_their_chain(void **unuse
     CASE(adopt_ring(EPOCH + 2, 4 * MS), rig_pass(50 * MS), run(1), verdict(B) != LAG_LINK);
     CASE(adopt_ring(EPOCH, 4 * MS), run(20) == 0);
     CASE(adopt_ring(EPOCH + 2, 2 * MS), run(20) == 0);
+    CASE(rig.vnode->use = VNODE_STALE, adopt_ring(EPOCH + 2, 4 * MS), run(20) == 0);
+    /* The time before this worker had the ring does not count. */
+    CASE(rig_pass(50 * MS), adopt_ring(EPOCH + 2, 4 * MS), run(1),
+        rig.worker->lag.peer[B].ring.waited_ns == MS);
+}
+
+/* F13 */
+static void control_learns_for_how_long_a_late_peer_has_been_mute(void **unused)
+{
+    (void)unused;
+    CASE(ask_in_vain(A), run(20), rig.worker->side->lag[A].mute_ms == 20);
+    THEN(rig.worker->side->lag[B].mute_ms == 0);
 }
 
 TEST_GROUP(lag_verdicts)
@@ -216,6 +228,7 @@ TEST_GROUP(lag_verdicts)
         cmocka_unit_test(a_verdict_ends_with_its_link_or_with_max_lag),
         cmocka_unit_test(silence_counts_from_the_first_unanswered_check),
         cmocka_unit_test(a_neighbour_lags_while_it_lacks_the_ring_of_their_chain),
+        cmocka_unit_test(control_learns_for_how_long_a_late_peer_has_been_mute),
     };
     return GROUP_RUN(tests);
 }

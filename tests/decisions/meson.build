@@ -4,7 +4,7 @@
 
 decision_groups = ['accusations', 'backlogs', 'commit', 'continuation', 'dropped_members', 'former_members', 'grants', 'lag_commands',
   'lag_election', 'lag_reports', 'lag_table', 'lag_verdicts', 'max_lag', 'reads', 'rejoins']
-decision_groups += ['lag_fence', 'lag_waits', 'streams']
+decision_groups += ['hung_disks', 'lag_fence', 'lag_waits', 'promises', 'streams']
 decision_sources = files('case.c', 'control.c', 'worker.c')
 foreach name : decision_groups
   decision_sources += files(name + '_test.c')
@@ -14,7 +14,7 @@ decision_link_args = []
 foreach name : ['consensus_event', 'consensus_leader_id', 'consensus_propose', 'packet_send', 'peer_of', 'raft_member',
     'raft_member_count', 'raft_member_role', 'raft_term', 'isolated_bars_join', 'stale_survey_follow',
     'machine_read', 'machine_read_at_once', 'machine_read_belongs', 'machine_read_is_dirty', 'machine_read_snapshot',
-    'raft_durable_vote', 'raft_transfer_target', 'session_count', 'vnode_datagram_start',
+    'raft_durable_vote', 'raft_transfer_target', 'session_count', 'vnode_datagram_send', 'vnode_datagram_start',
     'vnode_probe', 'vnode_refuse_frame', 'vnode_reply', 'worker_path_probe', 'worker_report_round_trip']
   decision_link_args += '-Wl,--wrap=' + name
 endforeach

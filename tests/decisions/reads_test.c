@@ -224,6 +224,23 @@ static void local_reads_and_scans_under_way_need_no_read_lease(void **unused)
     CASE(scan_snapshot(1), reads() && rig.set->counters->reads_clean == 0);
 }
 
+static bool is_refused_after_answer_of(uint16_t tail)
+{
+    rig.ring->class[0].on_loss = RING_ON_LOSS_WAIT;
+    rig.is_dirty = true;
+    assert_int_equal(get(), NO_STATUS);
+    REPLY(tail, .number = 1, .status = TORC_STATUS_NO_LEASE);
+    return rig.status == TORC_STATUS_NO_LEASE;
+}
+
+/* Only the head of a pair that needs read leases passes such a read down the chain (F1). */
+static void a_read_is_refused_if_the_tail_has_no_lease(void **unused)
+{
+    (void)unused;
+    CASE(rig_chain("DAB"), is_refused_after_answer_of(B));
+    CASE(rig_chain("DA"), is_refused_after_answer_of(A));
+}
+
 TEST_GROUP(reads)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +255,7 @@ TEST_GROUP(reads)
         cmocka_unit_test(a_round_passes_all_full_members),
         cmocka_unit_test(a_lease_alone_does_not_let_a_member_answer),
         cmocka_unit_test(local_reads_and_scans_under_way_need_no_read_lease),
+        cmocka_unit_test(a_read_is_refused_if_the_tail_has_no_lease),
     };
     return GROUP_RUN(tests);
 }

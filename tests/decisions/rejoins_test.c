@@ -22,7 +22,13 @@ static void begin(void)
 static bool proposes(uint8_t type, uint16_t slot)
 {
     const struct command_step *step = &around.proposed.logs.log[0].step;
-    return holders_propose(m) && step->type == type && step->slot == slot;
+    if (!holders_propose(m))
+        return false;
+    if (command_type(&around.proposed) == COMMAND_BATCH) {
+        const struct command_batch batch = around.proposed.batch;
+        assert_true(batch_unpack(state, &batch, &(struct batch_cursor){0}, around.proposed.bytes));
+    }
+    return step->type == type && step->slot == slot;
 }
 
 static bool waits(void)
@@ -42,6 +48,7 @@ static void it_joins_before_others_on_the_worker_that_has_its_copy(void **unused
     CASE(announce_stop(B), waits());
     CASE(around.barred_joiners = BIT(B), waits());
     CASE(m->digests.chain[0].is_pinned = true, waits());
+    CASE(set_chain("A+D/B"), chain->flags |= STATE_CHAIN_LAGGING, mark_lagging(B), waits());
 }
 
 static void without_a_sound_copy_it_is_struck_off(void **unused)
@@ -52,6 +59,7 @@ static void without_a_sound_copy_it_is_struck_off(void **unused)
     THEN(report->held_epoch--, waits());
     CASE(member[B].disk = 0, proposes(COMMAND_STRIKE, B));
     CASE(report->ahead_of = chain->resumed.epoch = 2, proposes(COMMAND_AHEAD, B));
+    CASE(set_chain("AC"), report->ahead_of = chain->resumed.epoch = 2, proposes(COMMAND_AHEAD, B));
 }
 
 static void wait_long(void)
@@ -96,6 +104,7 @@ static void the_leader_looks_only_while_something_may_follow(void **unused)
     CASE(isolate(B), member[B].disk = 0, looks_again());
     CASE(isolate(B), split_chain(), looks_again());
     CASE(set_chain("AB"), split_chain(), !looks_again());
+    CASE(set_chain("AB"), chain->resumed.epoch = 2, split_chain(), !looks_again());
     CASE(m->leader.decided.holders = leader_inputs(m), proposes(COMMAND_JOIN, B));
     THEN(m->leader.holders_ns = UINT64_MAX, waits());
     THEN(leader_note_input(m), proposes(COMMAND_JOIN, B));
@@ -117,6 +126,24 @@ static void the_command_fits_its_limit_and_the_level(void **unused)
     THEN(command_type(&around.proposed) == COMMAND_STEPS);
 }
 
+/* N10. B has restarted, A is down, and the dropped member C has the second log. */
+static void the_wait_for_an_absent_holder_ends_without_any_news(void **unused)
+{
+    (void)unused;
+    begin();
+    set_chain("a/b");
+    mark_down(A);
+    MAKE(m->leader.down_since_ns, SLOTS_MAX)[A] = START_NS;
+    chain->dropped =
+        (struct state_dropped){.epoch = 3, .count = 1, .are_consulted = 1, .slot = {C}};
+    report[0].last_epoch = report[0].last = 2;
+    report[1] = report[0];
+    report[1].slot = C;
+    THEN(waits());
+    THEN(pass(AWAY_NS - 1), waits());
+    THEN(pass(1), proposes(COMMAND_RESUME_TRUSTED, B));
+}
+
 TEST_GROUP(rejoins)
 {
     const struct CMUnitTest tests[] = {
@@ -126,6 +153,7 @@ TEST_GROUP(rejoins)
         cmocka_unit_test(the_leader_looks_only_while_something_may_follow),
         cmocka_unit_test(the_command_fits_its_limit_and_the_level),
         cmocka_unit_test(it_is_given_up_only_for_members_that_answer_this_leader),
+        cmocka_unit_test(the_wait_for_an_absent_holder_ends_without_any_news),
     };
     return GROUP_RUN(tests);
 }

@@ -34,6 +34,7 @@ static void only_a_read_only_chain_that_serves_streams(void **unused)
     CASE(split_chain(), !state_may_stream(state, 0, B));
     CASE(mark_down(A), !state_may_stream(state, 0, B));
     CASE(set_chain("AC+B/B"), streams(C) && chain_is("A+B/BC") && !chain->stream.is_on);
+    CASE(set_chain("ACD+B/B"), mark_lagging(D), streams(D) && chain_is("AC+B/BD"));
 }
 
 static void outdate_c(const char *text)

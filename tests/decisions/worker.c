@@ -157,9 +157,16 @@ PLAYED(void *, vnode_datagram_start, struct vnode_set *set, uint32_t vnode, uint
     enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram)
 {
     (void)set, (void)vnode, (void)type, (void)datagram;
-    assert_true(bytes <= sizeof rig.sent);
+    assert_true(bytes <= sizeof rig.sent_agreed); /* the longest */
+    if (rig.lacks_buffer)
+        return NULL;
     rig.sent_to |= BIT(link);
     return &rig.sent;
+}
+
+PLAYED(void, vnode_datagram_send, struct vnode_set *set, struct vnode_datagram *datagram)
+{
+    (void)set, (void)datagram;
 }
 
 static void answer(uint16_t status)

@@ -24,14 +24,19 @@ struct rig {
     struct link *link;
     struct ring *ring;
 
-    bool is_dirty; /* each key has an uncommitted write */
+    bool is_dirty;     /* each key has an uncommitted write */
+    bool lacks_buffer; /* for a frame to a member */
 
     /* What it has sent. */
-    uint32_t probed, sent_to;          /* a bit for each link */
-    struct wire_read_index_reply sent; /* the last frame to a member */
-    unsigned answers;                  /* to reads */
-    uint16_t status;                   /* of the last one, or NO_STATUS */
-    uint32_t delay_us;                 /* that the last refusal has asked for */
+    uint32_t probed, sent_to; /* a bit for each link */
+    union {                   /* the last frame to a member */
+        struct wire_read_index_reply sent;
+        struct wire_join_agreed sent_agreed;
+        struct wire_reserve sent_reserve;
+    };
+    unsigned answers;  /* to reads */
+    uint16_t status;   /* of the last one, or NO_STATUS */
+    uint32_t delay_us; /* that the last refusal has asked for */
 };
 extern struct rig rig;
 
