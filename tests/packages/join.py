@@ -115,6 +115,14 @@ def listen_before_the_first_start(first: Server) -> None:
     first.ask("put", "fruit", "apple")
 
 
+def listen_empties_no_bucket(first: Server) -> None:
+    first.ask("bucket", "create", "cache", "--durability", "memory")
+    before = first.files()
+    assert "torc bucket change cache" in first.command("listen", "127.0.1.9", status=1)
+    assert first.files() == before
+    first.ask("bucket", "remove", "cache", "--yes")
+
+
 def files_keep_their_comments(second: Server) -> None:
     for text in PACKAGED, BLOCKS, FLOW, JSON:
         for line_end, encoding in ("\n", "utf-8"), ("\r\n", "utf-8-sig"), ("\r\n", "utf-16"):
@@ -218,6 +226,7 @@ def main() -> None:
         first, second, third, fourth = (Server(Path(top), i, FIRST if i == 1 else PACKAGED) for i in (1, 2, 3, 4))
         try:
             listen_before_the_first_start(first)
+            listen_empties_no_bucket(first)
             files_keep_their_comments(second)
             mistakes_change_nothing(first, second)
             an_interrupted_join_goes_on(first, second)

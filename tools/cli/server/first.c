@@ -49,7 +49,7 @@ static bool serve(struct server *server)
         return false;
     /* The file counts from the next start on. Until then the node would report may_form_alone. */
     const bool restarts = server->file.is_changed && server->has_systemd &&
-                          server->own.members == 1 && !server->own.is_in_memory;
+                          server->own.members == 1 && server->own.memory_bucket[0] == 0;
     if (!node_file_write(server) || (restarts && !restart_and_wait(server)))
         return false;
     server->is_done = !server->options.is_dry_run;
@@ -86,12 +86,14 @@ bool server_listen(struct server *server)
             "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
             file->data_dir);
     }
-    const bool is_in_memory =
-        own->has_cluster ? own->is_in_memory : file->cluster.durability != RING_DURABILITY_DISK;
-    if (own->is_running && is_in_memory && (moves(server) || own->is_silent))
+    const char *bucket = own->memory_bucket;
+    if (!own->has_cluster && file->cluster.durability != RING_DURABILITY_DISK)
+        bucket = "default";
+    if (own->is_running && bucket[0] != 0 && (moves(server) || own->is_silent))
         return SERVER_FAIL(server, CLI_NO,
-            "the node has to restart, and its data is only in memory: first run torc bucket change "
-            "default --durability disk");
+            "the node has to restart, and the keys of bucket %s are only in memory: first run torc "
+            "bucket change %s --durability disk, or stop the node if you do not need them",
+            bucket, bucket);
     const bool becomes_reachable = own->members <= 1 && (!own->is_running || moves(server));
     return (!becomes_reachable || former_cluster_is_silent(server)) && serve(server);
 }

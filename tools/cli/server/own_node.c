@@ -67,6 +67,17 @@ static struct torc_client *connect_to(const char *seeds, const char *keys, uint6
     return NULL;
 }
 
+/* Returns the name of a bucket whose keys are only in memory, or "". */
+static const char *bucket_in_memory(const json_t *status)
+{
+    const json_t *groups = json_object_get(status, "safety");
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        if (strcmp(status_text(json_array_get(groups, i), "durability"), "disk") != 0)
+            return status_text(json_array_get(groups, i), "name");
+    /* A node lists no groups until it has a leader. */
+    return strcmp(status_text(status, "cluster.durability"), "disk") != 0 ? "default" : "";
+}
+
 bool own_node_ask(struct server *server, struct torc_addr address, uint64_t timeout_ns)
 {
     const char *keys = access(server->keys_path, F_OK) == 0 ? server->keys_path : "";
@@ -82,7 +93,7 @@ bool own_node_ask(struct server *server, struct torc_addr address, uint64_t time
         own->cluster = client_ring_table(client)->cluster;
         own->generation = (uint32_t)status_number(status, "cluster.generation");
         own->members = (uint32_t)json_array_size(json_object_get(status, "members"));
-        own->is_in_memory = strcmp(status_text(status, "cluster.durability"), "disk") != 0;
+        snprintf(own->memory_bucket, sizeof own->memory_bucket, "%s", bucket_in_memory(status));
         own->shows_data = status_number(status, "store.keys") != 0 ||
                           status_number(status, "cluster.buckets") > 1 ||
                           torc_client_accounts(client, timeout_ns, &account, 1) > 0;
@@ -103,7 +114,6 @@ static bool open_stopped(struct server *server, struct stopped_node *node, struc
         return SERVER_FAIL(server, CLI_NO, "%s", job->warning);
     const struct state *state = &node->state;
     server->own = (struct own_node){.has_cluster = state->formed,
-        .is_in_memory = state->formed && state->class[0].durability != RING_DURABILITY_DISK,
         .shows_data = state->buckets > 1 || state->accounts.slots != 0,
         .cluster = node->disk->identity.cluster,
         .id = node->disk->identity.node,
@@ -235,7 +245,7 @@ bool own_node_check_unused(struct server *server)
     if (!is_unused(server, NULL) || !has_only_own_files(server))
         return false;
     /* The keys of a node in memory would be gone before the second check. */
-    if (server->own.is_running && (!server->has_systemd || server->own.is_in_memory))
+    if (server->own.is_running && (!server->has_systemd || server->own.memory_bucket[0] != 0))
         return SERVER_FAIL(server, CLI_NO,
             "torcd runs here with a cluster of its own: stop it, and repeat this command");
     if (server->own.is_running || !has_file(server, DIRECTORY_IDENTITY))

@@ -40,10 +40,10 @@ struct server_entry {
 /* The node on this machine, as the command has found it. */
 struct own_node {
     bool is_running;
-    bool is_silent;   /* it runs, but has no ring at the address in its file */
-    bool has_cluster; /* if so, the other fields describe that cluster */
-    bool is_in_memory;
-    bool shows_data; /* false says nothing of a stopped node's keys */
+    bool is_silent;                      /* it runs, but has no ring at the address in its file */
+    bool has_cluster;                    /* if so, the other fields describe that cluster */
+    char memory_bucket[RING_NAME_BYTES]; /* one that a restart would empty; "": there is none */
+    bool shows_data;                     /* false says nothing of a stopped node's keys */
     uint64_t cluster;
     uint32_t id, generation, members;
 };
