@@ -49,6 +49,17 @@ static bool send_append(struct raft *r, struct raft_member *member, uint32_t cou
     return true;
 }
 
+/*
+ * A learner gets no entry before the first one of this term is committed (rule E2). A former leader
+ * may have an entry that makes the learner a voter, and then needs its vote. If this leader were
+ * lost after reaching only the learner, the newest log would be that of a member that never
+ * campaigns, and nobody could be elected.
+ */
+static bool gets_entries(const struct raft *r, const struct raft_member *member)
+{
+    return member->role == RAFT_VOTER || raft_may_lead(r);
+}
+
 static void send(struct raft *r, struct raft_member *member)
 {
     if (member->id == r->config.id)
@@ -59,14 +70,15 @@ static void send(struct raft *r, struct raft_member *member)
         raft_pieces_send(r, member);
         return;
     }
+    const uint32_t count_max = gets_entries(r, member) ? RAFT_BATCH_MAX : 0;
     if (member->state == RAFT_PROBE) {
         if (member->due)
-            send_append(r, member, RAFT_BATCH_MAX);
+            send_append(r, member, count_max);
         return;
     }
-    while (member->next <= r->log.last &&
+    while (count_max > 0 && member->next <= r->log.last &&
            member->next - 1 - member->received < r->config.window_entries) {
-        if (!send_append(r, member, RAFT_BATCH_MAX))
+        if (!send_append(r, member, count_max))
             return;
     }
     /* An empty append is a heartbeat, or lets the member commit more of what was sent. */

@@ -97,6 +97,7 @@ bugs_groups = [
   'timeouts_overrun_a_receiver',
   'turn_blocks_others',
   'two_states_in_one_batch',
+  'vote_taken_before_it_was_given',
   'vote_taken_from_the_last',
   'votes_split_again',
   'waits_for_its_disk',

@@ -12,8 +12,12 @@
  * entries. A voter that returns is a learner.
  *
  * A vote goes to the rack that has the fewest. If the loss of one rack would leave no majority, one
- * of its votes moves in the same way. A witness exists only to vote, so it gets a vote before any
- * data node, and takes one from a data node if none is free (rule W5).
+ * of its votes moves. A witness exists only to vote, so it gets a vote before any data node, and
+ * takes one from a data node if none is free (rule W5).
+ *
+ * A voter that is up keeps its vote until its successor has one (rule E1). Otherwise three voters
+ * would be two for a moment, and could not survive the loss of a disk. Nothing records that a vote
+ * is moving: a new leader sees that there is one voter too many.
  */
 #include <torc/error.h>
 
@@ -131,6 +135,57 @@ static bool all_belong(const struct membership *m)
     return known == raft_member_count(m->consensus.raft);
 }
 
+/* Returns how many members vote. The only one does not count if it is being removed: it needs
+ * a successor first. */
+static uint32_t count_voters(const struct membership *m)
+{
+    uint32_t voters = 0, stay = 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        const struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER)
+            continue;
+        const uint16_t slot = voters_slot_of(m, info.id);
+        voters++;
+        stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
+    }
+    return voters == 1 ? stay : voters;
+}
+
+/* True if the member has no vote, and may get one when it has caught up. */
+static bool is_candidate(const struct membership *m, const struct state_member *member)
+{
+    return is_lasting(member) && !is_isolated_for_its_disk(member) &&
+           role_of(m, member) == RAFT_LEARNER;
+}
+
+static bool has_candidate(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (is_candidate(m, &m->state.member[i]))
+            return true;
+    return false;
+}
+
+/*
+ * True if a voter that is being removed is still up, and a successor has to get a vote first. An
+ * even number of voters tolerates no more failures than one fewer, so it needs none. If no learner
+ * catches up within a lease, the removal goes on without one.
+ */
+static bool awaits_successor(const struct membership *m)
+{
+    const uint32_t voters = count_voters(m);
+    if (voters % 2 == 0 || voters == RAFT_VOTERS_MAX || !has_candidate(m) ||
+        membership_now(m) - m->leader.parting_ns > m->config.lease_ns)
+        return false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state == STATE_UP && (member->flags & STATE_LEAVING) != 0 &&
+            role_of(m, member) == RAFT_VOTER)
+            return true;
+    }
+    return false;
+}
+
 /* Takes away a vote or a membership. The next one needs new answers first (may_go). */
 static bool part(struct membership *m, uint32_t raft_id, enum raft_member_role role)
 {
@@ -143,6 +198,7 @@ static bool voters_forget(struct membership *m)
 {
     if (all_belong(m))
         return false;
+    const bool keeps_votes = awaits_successor(m);
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         struct raft_member_info info = raft_member(m->consensus.raft, i);
         uint16_t slot = voters_slot_of(m, info.id);
@@ -150,7 +206,7 @@ static bool voters_forget(struct membership *m)
             continue;
         if (slot == STATE_NO_SLOT && m->state.claimed)
             return part(m, info.id, RAFT_NO_MEMBER);
-        if (slot != STATE_NO_SLOT && info.role == RAFT_VOTER &&
+        if (slot != STATE_NO_SLOT && info.role == RAFT_VOTER && !keeps_votes &&
             (m->state.member[slot].flags & STATE_LEAVING) != 0)
             return part(m, info.id, RAFT_LEARNER);
     }
@@ -225,28 +281,6 @@ static uint32_t voter_away(const struct membership *m)
     return 0;
 }
 
-/* Takes the vote of a voter that is away or displaced, if a learner can get it. */
-static bool voters_replace(struct membership *m, uint32_t away)
-{
-    return away != 0 && substitutes(m) > 0 && may_go(m, away) && part(m, away, RAFT_LEARNER);
-}
-
-/* Returns how many members vote. The only one does not count if it is being removed: it needs
- * a successor first. */
-static uint32_t count_voters(const struct membership *m)
-{
-    uint32_t voters = 0, stay = 0;
-    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
-        const struct raft_member_info info = raft_member(m->consensus.raft, i);
-        if (info.role != RAFT_VOTER)
-            continue;
-        const uint16_t slot = voters_slot_of(m, info.id);
-        voters++;
-        stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
-    }
-    return voters == 1 ? stay : voters;
-}
-
 /*
  * Returns how many members should vote. Unless the policy says how many, a cluster gets more voters
  * as it grows. Otherwise one that began with one node would still depend on that node. An even
@@ -265,13 +299,35 @@ static uint32_t voters_due(const struct membership *m)
     return due;
 }
 
+/*
+ * True if a vote has been given to a witness or to another rack, and has yet to be taken from a
+ * data node. That is so if the number of voters is even, and no further one is due or to be had.
+ */
+static bool has_spare_vote(const struct membership *m)
+{
+    struct rack_votes votes;
+    racks_count(m, &votes);
+    if (votes.voters % 2 == 1 || votes.voters < 4 || 2 * votes.witnesses >= votes.voters)
+        return false;
+    if (votes.witnesses == 0 && racks_crowded(&votes) == 0)
+        return false;
+    return votes.voters > voters_due(m) || (m->config.voters == 0 && !has_candidate(m));
+}
+
+/* Takes that voter's vote, if it is a spare one or a learner can get it. */
+static bool voters_demote(struct membership *m, uint32_t raft_id)
+{
+    return raft_id != 0 && (substitutes(m) > 0 || has_spare_vote(m)) && may_go(m, raft_id) &&
+           part(m, raft_id, RAFT_LEARNER);
+}
+
 /* True if the member is a witness that should get a vote. Witnesses stay a minority of the voters,
  * so that the data nodes can do without them. */
 static bool is_owed_vote(
     const struct membership *m, const struct state_member *member, const struct rack_votes *votes)
 {
-    return member->is_witness && is_usable(member) && role_of(m, member) == RAFT_LEARNER &&
-           !is_isolated_for_its_disk(member) && 2 * (votes->witnesses + 1) < voters_due(m);
+    return member->is_witness && is_usable(member) && is_candidate(m, member) &&
+           2 * (votes->witnesses + 1) < voters_due(m);
 }
 
 /*
@@ -282,9 +338,8 @@ static bool voters_promote(struct membership *m)
 {
     const uint32_t due = voters_due(m);
     const uint32_t voters = count_voters(m);
-    if (voters >= due)
-        return false;
-    if (m->config.voters == 0 && voters % 2 == 1 && substitutes(m) < 2)
+    const bool lacks_second = m->config.voters == 0 && voters % 2 == 1 && substitutes(m) < 2;
+    if ((voters >= due || lacks_second) && !awaits_successor(m))
         return false;
     struct rack_votes votes;
     racks_count(m, &votes);
@@ -297,9 +352,7 @@ static bool voters_promote(struct membership *m)
     for (uint32_t in_rack = 0; in_rack <= votes.voters; in_rack++) {
         for (uint16_t i = 0; i < m->state.slots; i++) {
             const struct state_member *member = &m->state.member[i];
-            if (is_lasting(member) && !is_isolated_for_its_disk(member) &&
-                racks_votes_in(&votes, member->rack) == in_rack &&
-                role_of(m, member) == RAFT_LEARNER &&
+            if (is_candidate(m, member) && racks_votes_in(&votes, member->rack) == in_rack &&
                 change(m, state_raft_id(member->disk), RAFT_VOTER))
                 return true;
         }
@@ -327,8 +380,8 @@ static bool is_better_voter(const struct membership *m, const struct state_membe
     return !racks_would_crowd(&rest, learner->rack, votes->voters);
 }
 
-/* True if such a learner answers, and could vote at once. */
-static bool has_better_voter(
+/* Returns the id in Raft of such a learner that answers and could vote at once, or 0. */
+static uint32_t better_voter(
     struct membership *m, const struct state_member *voter, const struct rack_votes *votes)
 {
     TORC_ASSERT(!voter->is_witness); /* W5 */
@@ -339,43 +392,54 @@ static bool has_better_voter(
         for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++)
             if (raft_member(m->consensus.raft, i).id == state_raft_id(learner->disk) &&
                 substitute_slot(m, i) != STATE_NO_SLOT)
-                return true;
+                return state_raft_id(learner->disk);
     }
-    return false;
+    return 0;
 }
 
-/* Returns the id in Raft of a voter whose vote is to go to a witness or to another rack, or 0. It
- * is taken from the rack that has the most. All voters must answer. */
-static uint32_t voter_displaced(struct membership *m)
+/* A member that is to lose its vote, and one that is to get a vote before. Ids in Raft, or 0. */
+struct move {
+    uint32_t from, to;
+};
+
+/* Chooses a vote that is to go to a witness or to another rack. It is taken from the rack that has
+ * the most. All voters must answer, and none may be leaving. */
+static struct move next_move(struct membership *m)
 {
     struct rack_votes votes;
-    uint32_t chosen = 0, most = 0;
+    struct move move = {0};
+    uint32_t most = 0;
     racks_count(m, &votes);
-    if (votes.voters != voters_due(m))
-        return 0;
+    const bool is_given = has_spare_vote(m);
+    if (!is_given && votes.voters != voters_due(m))
+        return move;
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         const struct raft_member_info info = raft_member(m->consensus.raft, i);
         if (info.role != RAFT_VOTER)
             continue;
         const uint16_t slot = voters_slot_of(m, info.id);
-        if (slot == STATE_NO_SLOT || !voters_is_heard(m, &info))
-            return 0;
+        if (slot == STATE_NO_SLOT || !voters_is_heard(m, &info) ||
+            (m->state.member[slot].flags & STATE_LEAVING) != 0)
+            return (struct move){0};
         const struct state_member *voter = &m->state.member[slot];
         const uint32_t in_rack = racks_votes_in(&votes, voter->rack);
-        if (info.id != m->consensus.id && !voter->is_witness && in_rack >= most &&
-            has_better_voter(m, voter, &votes)) {
-            chosen = info.id;
+        if (info.id == m->consensus.id || voter->is_witness || in_rack < most)
+            continue;
+        const uint32_t successor = is_given ? 0 : better_voter(m, voter, &votes);
+        if (is_given || successor != 0) {
+            /* Raft takes no eighth voter. Six still survive the loss of two. */
+            move = (struct move){info.id, votes.voters < RAFT_VOTERS_MAX ? successor : 0};
             most = in_rack;
         }
     }
-    return chosen;
+    return move;
 }
 
 /* True if no change can become due by time or by an answer, but only by an entry of the log. */
 static bool is_settled(const struct membership *m)
 {
     struct rack_votes votes;
-    if (!all_belong(m) || count_voters(m) < voters_due(m))
+    if (!all_belong(m) || count_voters(m) < voters_due(m) || has_spare_vote(m))
         return false;
     racks_count(m, &votes);
     const uint16_t crowded = racks_crowded(&votes);
@@ -402,10 +466,15 @@ void voters_propose(struct membership *m)
     if (m->consensus.inflight == 0 && is_quiet)
         m->leader.decided.voters = inputs;
     look_who_is_empty(m);
-    uint32_t away = voter_away(m);
-    if (away == 0 && !is_quiet)
-        away = voter_displaced(m);
-    note_since(m, &m->leader.parting_ns, !all_belong(m) || away != 0);
-    if (!voters_learn(m) && !voters_forget(m) && !voters_replace(m, away))
+    struct move move = {.from = voter_away(m)};
+    if (move.from == 0 && !is_quiet)
+        move = next_move(m);
+    const uint32_t parting = move.to == 0 ? move.from : 0;
+    note_since(m, &m->leader.parting_ns, !all_belong(m) || parting != 0);
+    if (voters_learn(m) || voters_forget(m) || voters_demote(m, parting))
+        return;
+    if (move.to != 0)
+        (void)change(m, move.to, RAFT_VOTER);
+    else
         (void)voters_promote(m);
 }

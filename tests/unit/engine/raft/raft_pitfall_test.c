@@ -382,6 +382,43 @@ static void a_voter_whose_removal_is_not_committed_still_campaigns(void **state)
     raft_sim_free(sim);
 }
 
+static bool reaches_no_voter(
+    struct raft_sim *sim, uint32_t from, const struct raft_message *message)
+{
+    (void)sim;
+    (void)from;
+    return message->type != RAFT_APPEND || message->peer == 4;
+}
+
+/*
+ * Only the old leader has the entry that gives node 4 a vote. Another voter is elected, reaches
+ * only node 4, and is lost. The old leader then needs the vote of node 4, and has the log that the
+ * third voter lacks. So node 4 must not be ahead of it.
+ */
+static void a_learner_does_not_get_ahead_of_all_voters(void **unused)
+{
+    (void)unused;
+    struct raft_sim *sim = raft_sim_new(1, 3);
+    raft_sim_start_all(sim, 4);
+    const uint32_t old = raft_sim_leader(sim, 2000 * RAFT_SIM_MS);
+    assert_int_equal(raft_sim_change(sim, old, 4, RAFT_LEARNER), 0);
+    raft_sim_run(sim, 100 * RAFT_SIM_MS);
+    raft_sim_isolate(sim, old, true);
+    assert_int_equal(raft_sim_change(sim, old, 4, RAFT_VOTER), 0);
+    sim->filter = reaches_no_voter;
+    for (int ms = 0;
+         ms < 2000 && (raft_sim_any_leader(sim) == old || raft_sim_any_leader(sim) == 0); ms++)
+        raft_sim_run(sim, RAFT_SIM_MS);
+    raft_sim_run(sim, 10 * RAFT_SIM_MS);
+    const uint32_t lost = raft_sim_any_leader(sim);
+    assert_true(lost != 0 && lost != old);
+    raft_sim_crash(sim, lost);
+    sim->filter = NULL;
+    raft_sim_heal(sim);
+    assert_int_equal(raft_sim_leader(sim, 5000 * RAFT_SIM_MS), old);
+    raft_sim_free(sim);
+}
+
 static void a_failed_sync_silences_for_good(void **state)
 {
     (void)state;
@@ -482,6 +519,7 @@ TEST_GROUP(raft_pitfall)
         cmocka_unit_test(a_voter_whose_removal_is_not_committed_still_campaigns),
         cmocka_unit_test(an_early_election_needs_doubt_until_it_begins),
         cmocka_unit_test(a_doubted_leaders_heartbeat_does_not_end_a_pre_vote),
+        cmocka_unit_test(a_learner_does_not_get_ahead_of_all_voters),
         cmocka_unit_test(a_failed_sync_silences_for_good),
     };
     return GROUP_RUN(tests);

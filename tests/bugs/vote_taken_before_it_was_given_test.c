@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * To move a vote, the leader took it from a healthy voter first, and gave it to the successor
+ * afterwards. In between, a cluster of three voters had two. When one of those lost its disk, no
+ * leader could be elected again.
+ */
+#include "engine/control/leader/leader.h"
+#include "engine/node/internal.h"
+#include "tests/harness/group.h"
+#include "tests/harness/tale.h"
+#include "tests/harness/world.h"
+
+#define NODES 4u
+
+enum reason { FOR_A_RACK, FOR_A_WITNESS, FOR_A_REMOVAL, FOR_THE_LEADERS_REMOVAL };
+
+static const struct membership *membership_of(struct world *world, unsigned id)
+{
+    return world_node(world, id)->control->membership;
+}
+
+static struct rack_votes votes_of(struct world *world)
+{
+    struct rack_votes votes = {0};
+    if (world_leader(world) != 0)
+        racks_count(membership_of(world, world_leader(world)), &votes);
+    return votes;
+}
+
+static bool has_three_voters(struct world *world, void *unused)
+{
+    (void)unused;
+    return votes_of(world).voters == 3;
+}
+
+static bool is_halfway(struct world *world, void *unused)
+{
+    return world_leader(world) != 0 && !has_three_voters(world, unused);
+}
+
+static void ask_for_removal(struct world *world, unsigned id)
+{
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_REMOVE, .id = id});
+}
+
+/* Returns a cluster whose leader has just made the first of the two changes that move a vote. */
+static struct world *halfway(enum reason reason, unsigned voters)
+{
+    struct world_config config = world_shipped();
+    config.nodes = NODES;
+    config.protect = 0; /* tale_operate does not sign */
+    config.voters = voters;
+    config.witness = reason == FOR_A_WITNESS ? NODES : 0;
+    struct world *world = world_create(&config);
+    for (unsigned id = 1; id <= NODES && reason == FOR_A_RACK; id++)
+        world_member(world, id)->rack = (uint16_t)(id <= 2 ? 1 : id);
+    for (unsigned id = 1; id <= NODES; id++) {
+        world_kill(world, id);
+        world_start(world, id);
+    }
+    assert_true(world_run_until(world, has_three_voters, NULL, 5000 * TALE_MS));
+    if (reason == FOR_A_REMOVAL || reason == FOR_THE_LEADERS_REMOVAL) {
+        assert_true(world_serving(world, 5000 * TALE_MS));
+        const unsigned leader = world_leader(world);
+        ask_for_removal(world, reason == FOR_A_REMOVAL ? leader % 3 + 1 : leader);
+    }
+    assert_true(world_run_until(world, is_halfway, NULL, 5000 * TALE_MS));
+    return world;
+}
+
+static void any_disk_may_be_lost_while_a_vote_moves(void **unused)
+{
+    (void)unused;
+    for (enum reason reason = FOR_A_RACK; reason <= FOR_THE_LEADERS_REMOVAL; reason++) {
+        for (unsigned lost = 1; lost <= NODES; lost++) {
+            struct world *world = halfway(reason, lost % 2 * 3);
+            assert_int_equal(votes_of(world).voters, 4);
+            world_kill(world, lost);
+            world_wipe(world, lost);
+            world_run(world, 2000 * TALE_MS);
+            assert_int_not_equal(world_leader(world), 0);
+            world_destroy(world);
+        }
+    }
+}
+
+static void a_new_leader_finishes_the_move(void **unused)
+{
+    (void)unused;
+    for (enum reason reason = FOR_A_RACK; reason <= FOR_THE_LEADERS_REMOVAL; reason++) {
+        for (unsigned voters = 0; voters <= 3; voters += 3) {
+            struct world *world = halfway(reason, voters);
+            const unsigned leader = world_leader(world);
+            world_run(world, 50000); /* the entry reaches the others, but is not on their disks */
+            world_kill(world, leader);
+            world_start(world, leader);
+            world_run(world, 3000 * TALE_MS);
+            const struct rack_votes votes = votes_of(world);
+            assert_int_equal(votes.voters, 3);
+            assert_int_equal(votes.witnesses, reason == FOR_A_WITNESS);
+            assert_int_equal(racks_crowded(&votes), 0);
+            assert_true(voters_has(membership_of(world, world_leader(world)), NODES - 1));
+            world_destroy(world);
+        }
+    }
+}
+
+static void a_successor_that_fails_at_once_loses_its_vote_again(void **unused)
+{
+    (void)unused;
+    struct world *world = halfway(FOR_A_RACK, 3);
+    const struct membership *m = membership_of(world, world_leader(world));
+    world_kill(world, NODES);
+    world_run(world, m->config.voter_away_ns + 2000 * TALE_MS);
+    assert_int_equal(votes_of(world).voters, 3);
+    assert_false(voters_has(m, NODES - 1));
+    world_destroy(world);
+}
+
+TEST_GROUP(vote_taken_before_it_was_given)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_disk_may_be_lost_while_a_vote_moves),
+        cmocka_unit_test(a_new_leader_finishes_the_move),
+        cmocka_unit_test(a_successor_that_fails_at_once_loses_its_vote_again),
+    };
+    return GROUP_RUN(tests);
+}
