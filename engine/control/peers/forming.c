@@ -71,11 +71,12 @@ static uint64_t search_length_ns(const struct membership *m, struct findings fou
 
 uint64_t forming_step(struct membership *m)
 {
-    /* The only first voter may have waited for a cluster whose last nodes have lost their state
-     * since, as a pair without data_dir does in a restart. Nobody else would form the next one. */
+    /* A first voter may have waited for a cluster whose last nodes have lost their state since, as
+     * nodes without data_dir do in a restart. Those need not be first voters, so they may be unable
+     * to form the next one. */
     const bool is_undecided = m->consensus.phase == PHASE_FORMING;
     const bool may_reconsider =
-        !m->consensus.has_state && m->consensus.phase == PHASE_RUNNING && forming_needs_no_other(m);
+        !m->consensus.has_state && m->consensus.phase == PHASE_RUNNING && may_form(m);
     if (!is_undecided && !may_reconsider)
         return UINT64_MAX;
     const struct findings found = findings_of(m);

@@ -396,7 +396,7 @@ static void present_fine(
     const struct torc_addr at = address_of_sender(present, from);
     if (answer)
         prove(m, peer, view, from);
-    else if (!same && m->consensus.raft == NULL)
+    else if (!same && !m->consensus.has_state)
         peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
     /* A short PRESENT says nothing about its sender's file, so what was known of that stays. */
     const struct wire_address *named = wire_present_address(present);
@@ -430,7 +430,7 @@ static void present_fine(
 /* True if the sender has the state of a cluster that this node might otherwise form again. */
 static bool shows_cluster(const struct membership *m, const struct wire_present *present)
 {
-    return m->consensus.phase == PHASE_FORMING && (present->flags & WIRE_PRESENT_STATE) != 0 &&
+    return !m->consensus.has_state && (present->flags & WIRE_PRESENT_STATE) != 0 &&
            present->cluster == m->control->cluster && fixed_config_is_shared(m, present);
 }
 

@@ -92,6 +92,25 @@ static void the_voter_of_a_pair_waits_while_the_other_has_state(void **unused)
     sim_end(sim);
 }
 
+/* As when nodes without a data_dir restart, and the fourth is the last to stop. */
+static void first_voters_form_a_cluster_once_nobody_has_state(void **unused)
+{
+    (void)unused;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct sim *sim = booted(seed, 4, 4, 3);
+        (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+        for (uint32_t i = 0; i < 3; i++)
+            replace_disk(sim, i, 0);
+        sim_run(sim, 2 * FORM_WAIT);
+        for (uint32_t i = 0; i < 3; i++)
+            assert_false(live_of(&sim->node[i])->consensus.has_state);
+        sim->loss = 50;
+        replace_disk(sim, 3, 0);
+        (void)SIM_UNTIL(sim, first(sim)->state.claimed && sim_balanced(sim, 3), 2000 * MS);
+        sim_end(sim);
+    }
+}
+
 static void an_absent_member_costs_form_wait_once(void **unused)
 {
     (void)unused;
@@ -143,6 +162,7 @@ TEST_GROUP(membership_forming)
         cmocka_unit_test(the_first_node_rejoins_with_an_empty_disk),
         cmocka_unit_test(a_node_that_only_hears_its_cluster_forms_no_other),
         cmocka_unit_test(the_voter_of_a_pair_waits_while_the_other_has_state),
+        cmocka_unit_test(first_voters_form_a_cluster_once_nobody_has_state),
         cmocka_unit_test(an_absent_member_costs_form_wait_once),
         cmocka_unit_test(voters_with_unequal_searches_form_one_cluster),
         cmocka_unit_test(a_member_that_could_form_alone_says_so),
