@@ -4,8 +4,10 @@
  *
  * A cluster begins when each of the first voters has proof that all the others run and hold no
  * state. A voter that has begun reports state from then on. A voter that answers a later process
- * with another disk forgets the earlier one. So no two voters begin with different sets of voters,
- * and a voter whose disk was erased begins nothing while another one has state.
+ * with another disk forgets the earlier one. So a voter whose disk was erased begins nothing while
+ * another one has state. Two voters can begin with different sets of voters only if a third is
+ * erased in the middle of their search, and one of them does not hear of it. They then have
+ * different histories, which never mix (history.c).
  *
  * The cluster may have grown since the file was written, so the first voters also search for other
  * nodes with state (rule 15a). They ask all that the file lists, and listen for those that it does
@@ -35,6 +37,18 @@ static bool first_voters_are_proven(struct membership *m)
     for (uint16_t i = 0; i < m->peers.voters; i++)
         if (peer_incarnation(m, m->control->config.spec.member[i].id) == 0)
             return false;
+    return true;
+}
+
+/* True if each first voter has answered during the search. An older proof may be of a disk that has
+ * been replaced since, behind a link that is cut. */
+static bool first_voters_still_answer(struct membership *m)
+{
+    for (uint16_t i = 0; i < m->peers.voters; i++) {
+        const struct peer *peer = peer_find(m, m->control->config.spec.member[i].id);
+        if (peer != NULL && peer->proven_ns < m->peers.search.since_ns)
+            return false;
+    }
     return true;
 }
 
@@ -87,7 +101,8 @@ uint64_t forming_step(struct membership *m)
     const bool is_possible = !found.has_state && first_voters_are_proven(m);
     const bool searches = is_possible && m->config.search_ns != 0;
     note_since(m, &m->peers.search.since_ns, searches);
-    if (searches && membership_now(m) - m->peers.search.since_ns < search_length_ns(m, found))
+    if (searches && (membership_now(m) - m->peers.search.since_ns < search_length_ns(m, found) ||
+                        !first_voters_still_answer(m)))
         return membership_now(m) + m->control->config.present_interval_ns;
     if (is_possible)
         consensus_begin(m, true);

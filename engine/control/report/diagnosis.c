@@ -195,7 +195,7 @@ static void add_peers(const struct membership *m, struct text *text, const char 
 
 static const char *leaderless_text(const struct membership *m)
 {
-    if (m->consensus.raft == NULL && m->peers.search.since_ns != 0)
+    if (!m->consensus.has_state && m->peers.search.since_ns != 0)
         return "this node has no state, and looks for its cluster before it forms a new one";
     if (m->consensus.raft == NULL && !forming_needs_no_other(m))
         return "waiting for the first voters (the first nodes in cluster.members): start them";

@@ -111,6 +111,29 @@ static void first_voters_form_a_cluster_once_nobody_has_state(void **unused)
     }
 }
 
+/* Node 1 has an old proof of node 3, whose disk was replaced again behind a cut link. */
+static void first_voters_do_not_begin_with_a_disk_that_is_gone(void **unused)
+{
+    (void)unused;
+    struct sim *sim = booted(1, 4, 4, 3);
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    for (uint32_t i = 0; i < 3; i++)
+        replace_disk(sim, i, 0);
+    sim_run(sim, 2 * FORM_WAIT);
+    sim->cut[0][2] = sim->cut[2][0] = true;
+    for (uint32_t i = 2; i < 4; i++) {
+        replace_disk(sim, i, 0);
+        sim_run(sim, 2 * FORM_WAIT);
+    }
+    sim->cut[0][2] = sim->cut[2][0] = false;
+    sim_run(sim, 4 * FORM_WAIT);
+    assert_true(first(sim)->state.claimed);
+    for (uint32_t i = 1; i < 4; i++)
+        assert_int_equal(
+            history_generation(live_of(&sim->node[i])), history_generation(first(sim)));
+    sim_end(sim);
+}
+
 static void an_absent_member_costs_form_wait_once(void **unused)
 {
     (void)unused;
@@ -163,6 +186,7 @@ TEST_GROUP(membership_forming)
         cmocka_unit_test(a_node_that_only_hears_its_cluster_forms_no_other),
         cmocka_unit_test(the_voter_of_a_pair_waits_while_the_other_has_state),
         cmocka_unit_test(first_voters_form_a_cluster_once_nobody_has_state),
+        cmocka_unit_test(first_voters_do_not_begin_with_a_disk_that_is_gone),
         cmocka_unit_test(an_absent_member_costs_form_wait_once),
         cmocka_unit_test(voters_with_unequal_searches_form_one_cluster),
         cmocka_unit_test(a_member_that_could_form_alone_says_so),
