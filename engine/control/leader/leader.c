@@ -16,6 +16,7 @@ void leader_begin(struct membership *m)
     m->leader.leases_awaited = false;
     m->leader.decided = (struct leader_decided){0};
     m->leader.since_ns = membership_now(m);
+    m->leader.parting_ns = 0;
     memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
     m->consensus.inflight = 0;
     memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.places_max);

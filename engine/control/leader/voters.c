@@ -17,7 +17,8 @@
  *
  * A voter that is up keeps its vote until its successor has one (rule E1). Otherwise three voters
  * would be two for a moment, and could not survive the loss of a disk. Nothing records that a vote
- * is moving: a new leader sees that there is one voter too many.
+ * is moving. A new leader finishes the move if it finds a voter that is being removed, or an even
+ * number of voters with a witness or with half of them in one rack.
  */
 #include <torc/error.h>
 
@@ -119,7 +120,15 @@ static bool voters_learn(struct membership *m)
     return false;
 }
 
-/* True if Raft has exactly the members of the state, and no voter is being removed. */
+/* True if the member is being removed, and has yet to lose its vote. The leader keeps its own until
+ * it has handed over, which may take as long as its drain. */
+static bool is_parting_voter(const struct membership *m, const struct state_member *member)
+{
+    return (member->flags & STATE_LEAVING) != 0 && member->id != own_id(m) &&
+           role_of(m, member) == RAFT_VOTER;
+}
+
+/* True if Raft has exactly the members of the state, and no voter has to part. */
 static bool all_belong(const struct membership *m)
 {
     uint32_t known = 0;
@@ -127,10 +136,9 @@ static bool all_belong(const struct membership *m)
         const struct state_member *member = &m->state.member[i];
         if (member->state == STATE_FREE || member->disk == 0)
             continue;
-        const enum raft_member_role role = role_of(m, member);
-        if (role == RAFT_VOTER && (member->flags & STATE_LEAVING) != 0)
+        if (is_parting_voter(m, member))
             return false;
-        known += role != RAFT_NO_MEMBER;
+        known += role_of(m, member) != RAFT_NO_MEMBER;
     }
     return known == raft_member_count(m->consensus.raft);
 }
@@ -174,15 +182,13 @@ static bool has_candidate(const struct membership *m)
 static bool awaits_successor(const struct membership *m)
 {
     const uint32_t voters = count_voters(m);
-    if (voters % 2 == 0 || voters == RAFT_VOTERS_MAX || !has_candidate(m) ||
+    const bool has_too_many = m->config.voters != 0 && voters > m->config.voters;
+    if (voters % 2 == 0 || voters == RAFT_VOTERS_MAX || has_too_many || !has_candidate(m) ||
         membership_now(m) - m->leader.parting_ns > m->config.lease_ns)
         return false;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
-        if (member->state == STATE_UP && (member->flags & STATE_LEAVING) != 0 &&
-            role_of(m, member) == RAFT_VOTER)
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state == STATE_UP && is_parting_voter(m, &m->state.member[i]))
             return true;
-    }
     return false;
 }
 
@@ -206,8 +212,7 @@ static bool voters_forget(struct membership *m)
             continue;
         if (slot == STATE_NO_SLOT && m->state.claimed)
             return part(m, info.id, RAFT_NO_MEMBER);
-        if (slot != STATE_NO_SLOT && info.role == RAFT_VOTER && !keeps_votes &&
-            (m->state.member[slot].flags & STATE_LEAVING) != 0)
+        if (slot != STATE_NO_SLOT && is_parting_voter(m, &m->state.member[slot]) && !keeps_votes)
             return part(m, info.id, RAFT_LEARNER);
     }
     return false;
@@ -330,6 +335,20 @@ static bool is_owed_vote(
            2 * (votes->witnesses + 1) < voters_due(m);
 }
 
+/* Proposes a vote for the learner. A successor is a voter more than are due, so the cluster would
+ * be worse off if it had just failed. It must therefore have synced all that is committed, which
+ * includes the removal that it is wanted for. */
+static bool promote(struct membership *m, const struct state_member *learner, bool is_successor)
+{
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        const struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.id == state_raft_id(learner->disk))
+            return (!is_successor || info.durable >= raft_commit(m->consensus.raft)) &&
+                   change(m, info.id, RAFT_VOTER);
+    }
+    return false;
+}
+
 /*
  * Gives a vote to a learner. With an even number of voters more of them must answer, and no more
  * may fail. So a cluster that has grown gets two more at a time, or none.
@@ -339,31 +358,33 @@ static bool voters_promote(struct membership *m)
     const uint32_t due = voters_due(m);
     const uint32_t voters = count_voters(m);
     const bool lacks_second = m->config.voters == 0 && voters % 2 == 1 && substitutes(m) < 2;
-    if ((voters >= due || lacks_second) && !awaits_successor(m))
+    const bool has_enough = voters >= due || lacks_second;
+    if (has_enough && !awaits_successor(m))
         return false;
     struct rack_votes votes;
     racks_count(m, &votes);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         if (is_owed_vote(m, member, &votes) && !racks_would_crowd(&votes, member->rack, due) &&
-            change(m, state_raft_id(member->disk), RAFT_VOTER))
+            promote(m, member, has_enough))
             return true;
     }
     for (uint32_t in_rack = 0; in_rack <= votes.voters; in_rack++) {
         for (uint16_t i = 0; i < m->state.slots; i++) {
             const struct state_member *member = &m->state.member[i];
             if (is_candidate(m, member) && racks_votes_in(&votes, member->rack) == in_rack &&
-                change(m, state_raft_id(member->disk), RAFT_VOTER))
+                promote(m, member, has_enough))
                 return true;
         }
     }
     return false;
 }
 
+/* Witnesses get their votes by is_owed_vote alone. */
 static bool is_in_emptier_rack(
     const struct state_member *member, const struct rack_votes *votes, uint16_t crowded)
 {
-    return is_usable(member) &&
+    return is_usable(member) && !member->is_witness &&
            racks_votes_in(votes, member->rack) + 1 < racks_votes_in(votes, crowded);
 }
 
@@ -397,6 +418,19 @@ static uint32_t better_voter(
     return 0;
 }
 
+/* Ranks a rack by its votes. Of two with equally many, one with a witness counts as fuller: that
+ * witness may just have got the vote of a data node beside it. */
+static uint32_t fullness(const struct membership *m, const struct rack_votes *votes, uint16_t rack)
+{
+    bool has_witness = false;
+    for (uint16_t i = 0; i < m->state.slots && rack != 0; i++) {
+        const struct state_member *member = &m->state.member[i];
+        has_witness |=
+            member->is_witness && member->rack == rack && role_of(m, member) == RAFT_VOTER;
+    }
+    return 2 * racks_votes_in(votes, rack) + has_witness;
+}
+
 /* A member that is to lose its vote, and one that is to get a vote before. Ids in Raft, or 0. */
 struct move {
     uint32_t from, to;
@@ -422,14 +456,14 @@ static struct move next_move(struct membership *m)
             (m->state.member[slot].flags & STATE_LEAVING) != 0)
             return (struct move){0};
         const struct state_member *voter = &m->state.member[slot];
-        const uint32_t in_rack = racks_votes_in(&votes, voter->rack);
-        if (info.id == m->consensus.id || voter->is_witness || in_rack < most)
+        const uint32_t rank = fullness(m, &votes, voter->rack);
+        if (info.id == m->consensus.id || voter->is_witness || rank < most)
             continue;
         const uint32_t successor = is_given ? 0 : better_voter(m, voter, &votes);
         if (is_given || successor != 0) {
             /* Raft takes no eighth voter. Six still survive the loss of two. */
             move = (struct move){info.id, votes.voters < RAFT_VOTERS_MAX ? successor : 0};
-            most = in_rack;
+            most = rank;
         }
     }
     return move;
