@@ -4,6 +4,8 @@
  * afterwards. In between, a cluster of three voters had two. When one of those lost its disk, no
  * leader could be elected again.
  */
+#include <string.h>
+
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
@@ -50,17 +52,17 @@ static void ask_for_removal(struct world *world, unsigned id)
 static struct world *formed(unsigned voters, const char *racks, unsigned witnesses)
 {
     struct world_config config = world_shipped();
-    config.nodes = NODES;
+    config.nodes = (unsigned)strlen(racks);
     config.protect = 0; /* tale_operate does not sign */
     config.voters = voters;
     config.replicas = 2;
     config.class.min_members = 1;
     struct world *world = world_create(&config);
-    for (unsigned id = 1; id <= NODES; id++) {
+    for (unsigned id = 1; id <= config.nodes; id++) {
         world_member(world, id)->rack = (uint16_t)(racks[id - 1] - '0');
         world_member(world, id)->is_witness = (witnesses & BIT(id)) != 0;
     }
-    for (unsigned id = 1; id <= NODES; id++) {
+    for (unsigned id = 1; id <= config.nodes; id++) {
         world_kill(world, id);
         world_start(world, id);
     }
@@ -172,6 +174,16 @@ static void a_learner_that_has_just_crashed_is_no_successor(void **unused)
     world_destroy(world);
 }
 
+static void a_learner_that_is_removed_needs_no_successor(void **unused)
+{
+    (void)unused;
+    struct world *world = serving(3, "00000", 0);
+    ask_for_removal(world, 5);
+    assert_false(world_run_until(world, is_halfway, NULL, 2 * S));
+    assert_null(state_member(world_state(world, 1), 5));
+    world_destroy(world);
+}
+
 static void witnesses_do_not_get_half_of_the_votes_for_the_sake_of_racks(void **unused)
 {
     (void)unused;
@@ -200,6 +212,7 @@ TEST_GROUP(vote_taken_before_it_was_given)
         cmocka_unit_test(a_successor_that_fails_at_once_loses_its_vote_again),
         cmocka_unit_test(a_leader_that_is_being_removed_gets_no_successor_yet),
         cmocka_unit_test(a_learner_that_has_just_crashed_is_no_successor),
+        cmocka_unit_test(a_learner_that_is_removed_needs_no_successor),
         cmocka_unit_test(witnesses_do_not_get_half_of_the_votes_for_the_sake_of_racks),
         cmocka_unit_test(a_witness_takes_the_vote_of_its_own_rack),
     };

@@ -148,6 +148,17 @@ static void it_waits_for_a_lagging_former_member_only_below_its_floor(void **unu
     CASE(mark_lagging(C), state->level = LEVEL_0_5, becomes("AB/C", "AB/C"));
 }
 
+static void a_leaver_stays_if_min_members_needs_it(void **unused)
+{
+    (void)unused;
+    CASE(chain->leaver = 1, state_follow_holders(state, &(struct state_result){0}),
+        chain->leaver == 1);
+    THEN(class->min_members = 3, state->level = LEVEL_0_5,
+        state_follow_holders(state, &(struct state_result){0}), chain->leaver == 1);
+    THEN(state->level = LEVEL_0_6, state_follow_holders(state, &(struct state_result){0}),
+        chain->leaver == 0);
+}
+
 TEST_GROUP(former_members)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +172,7 @@ TEST_GROUP(former_members)
         cmocka_unit_test(a_reset_ends_if_the_accepted_holder_fails),
         cmocka_unit_test(only_the_sole_survivor_of_a_forced_recovery_commits_alone),
         cmocka_unit_test(it_waits_for_a_lagging_former_member_only_below_its_floor),
+        cmocka_unit_test(a_leaver_stays_if_min_members_needs_it),
     };
     return GROUP_RUN(tests);
 }
