@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The claim of a large cluster: 65,536 partitions on 1,000 nodes, one call of plan_target. Each
- * is named for what happened since all was even; docs/reference/performance.md has the figures.
+ * is named for what happened since all was even.
  */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The paths that move all of a store's data: their rate and their cost, beside Valkey and the floor.
+"""The paths that move all of a store's data: their rate and their cost, beside Valkey.
 
 A path's cost is the CPU time of all servers and of its command, less what the servers use at rest in as long a time.
 Every value is verified after each path: torc's by bench-values and `torc compare`, Valkey's by its digest.
@@ -8,7 +8,6 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import json
-import re
 import resource
 import shutil
 import tempfile
@@ -21,19 +20,17 @@ from sections.rig import output, rate_cell, running, series, table
 from sections.stores import Torc, Valkey
 
 VALUE_BYTES = 1024
-PUTS_PER_S = 1000
 POLL_S = 0.03
 THREADS_POLL_S = 0.004
-BUSY_JOIN = "join beside puts"
 CLIENTS = 8
 SHARED_FILL = f"fill by {CLIENTS} clients"
+PATHS = ("fill", SHARED_FILL, "join", "backup", "restore", "compaction", "restart")
 
 
 @dataclasses.dataclass
 class Cost:
     mb_per_s: float
     cpu_s_per_gb: float
-    written_per_byte: float
 
 
 class Meter:
@@ -43,12 +40,9 @@ class Meter:
         self.servers, self.data, self.costs, self.verify = servers, keys * VALUE_BYTES, costs, verify
         self.commands_s = self.rest = 0.0
 
-    def used(self) -> tuple[float, float, int]:
-        """The time, seconds of CPU, and bytes that the servers have written. Their children count once they end."""
-        cpu_s, written = self.commands_s + self.servers.cpu_s(), 0
-        for pid in self.servers.pids:
-            written += int(re.findall(r"(?m)^write_bytes: (\d+)", Path(f"/proc/{pid}/io").read_text())[0])
-        return time.monotonic(), cpu_s, written
+    def used(self) -> tuple[float, float]:
+        """The time, and seconds of CPU. The servers' children count once they end."""
+        return time.monotonic(), self.commands_s + self.servers.cpu_s()
 
     def command(self, run: Callable[[], object]) -> None:
         """Counts a program that is part of the path, unlike those that only ask whether it has ended."""
@@ -67,9 +61,8 @@ class Meter:
         self.measure_rest()
         before = self.used()
         yield
-        seconds, cpu_s, written = (late - early for early, late in zip(before, self.used()))
-        self.costs[name] = Cost(self.data / seconds / 1e6, max(0, cpu_s - self.rest * seconds) / self.data * 1e9,
-                                written / self.data)
+        seconds, cpu_s = (late - early for early, late in zip(before, self.used()))
+        self.costs[name] = Cost(self.data / seconds / 1e6, max(0, cpu_s - self.rest * seconds) / self.data * 1e9)
         self.verify()
 
 
@@ -125,7 +118,7 @@ class Nodes(Torc):
         self.wait_full(0)
 
 
-def torc_join(torc: Nodes, meter: Meter, name: str) -> None:
+def torc_join(torc: Nodes, meter: Meter) -> None:
     """Node 3 comes back without its data."""
     torc.torc("transfers", "pause")
     torc.lose_last()
@@ -133,7 +126,7 @@ def torc_join(torc: Nodes, meter: Meter, name: str) -> None:
     torc.start_node(3)
     torc.wait("node 3", lambda: torc.states() == ["up"] * 3)
     torc.wait_full(0)
-    with meter.path(name):
+    with meter.path("join"):
         torc.torc("transfers", "resume")
         torc.wait_full(torc.partitions)
 
@@ -161,11 +154,7 @@ def torc_paths(bench: Bench, keys: int, disk: bool, folder: Path) -> dict[str, C
         with meter.path("restore"):
             meter.command(lambda: torc.torc("restore", backup))
             torc.catch_up()
-        torc_join(torc, meter, "join")
-        if not disk:
-            with running(*torc.values(PUTS_PER_S)) as writer:
-                torc_join(torc, meter, BUSY_JOIN)
-                finish(writer)
+        torc_join(torc, meter)
     backup.unlink()
     if disk:
         with Nodes(bench, keys, disk, ledger) as torc:
@@ -300,31 +289,19 @@ def valkey_paths(bench: Bench, keys: int, disk: bool) -> dict[str, Cost]:
 
 # ---- the table ----
 
-def floors(unit: Figures, disk: bool) -> Figures:
-    """What each path would cost if it only moved its bytes. `unit` is the output of bench-bulk-floor."""
-    replica = unit["hop"] + disk * unit["direct"]
-    return {"fill": 3 * replica, SHARED_FILL: 3 * replica, "join": replica, BUSY_JOIN: replica,
-            "backup": unit["hop"] + unit["buffered"], "restore": unit["read"] + 3 * replica,
-            "compaction": 3 * (unit["copy"] + unit["direct"]), "restart": unit["read"] + unit["copy"]}
-
-
 def bulk(bench: Bench) -> Result:
     """fill, join, backup, restore, compaction and restart, in MB/s and CPU per GB, beside Valkey"""
     keys = bench.size(150_000, 5000)
     rows: list[list[object]] = []
     with tempfile.TemporaryDirectory(prefix="torc-page-", dir="/var/tmp") as folder:
-        unit = bench.json(f"build/bench/bench-bulk-floor {folder}/floor {keys * VALUE_BYTES >> 20}")
         threads = torc_threads(bench, keys, Path(folder))
         for disk in False, True:
             own, peer = torc_paths(bench, keys, disk, Path(folder)), valkey_paths(bench, keys, disk)
-            for path, floor in floors(unit, disk).items():
+            for path in PATHS:
                 if path not in own:
                     continue
-                name, cost, other = f"{path}, {'disk' if disk else 'memory'}", own[path], peer.get(path)
-                rows.append([name, rate_cell(cost.mb_per_s, (other or cost).mb_per_s),
-                             cost_cell(cost.cpu_s_per_gb, (other or cost).cpu_s_per_gb),
-                             cost.written_per_byte if disk else "",
-                             *((other.mb_per_s, other.cpu_s_per_gb) if other else ("", "")), floor])
-    heads = [f"{keys:,} values of 1 KiB", "torc: MB/s", "CPU s/GB", "bytes written per byte",
-             "Valkey: MB/s", "CPU s/GB", "floor: CPU s/GB"]
+                cost, other = own[path], peer[path]
+                rows.append([f"{path}, {'disk' if disk else 'memory'}", rate_cell(cost.mb_per_s, other.mb_per_s),
+                             cost_cell(cost.cpu_s_per_gb, other.cpu_s_per_gb), other.mb_per_s, other.cpu_s_per_gb])
+    heads = [f"{keys:,} values of 1 KiB", "torc: MB/s", "CPU s/GB", "Valkey: MB/s", "CPU s/GB"]
     return Result(f"{table(heads, rows)}\n\n{legend('Valkey')}\n\n{threads}")

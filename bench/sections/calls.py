@@ -17,8 +17,7 @@ PUTS: dict[str, dict[str, Any]] = {
 LOADS = PUTS | YCSB | {"puts of 1 KiB": {"value": 1024}}
 POLLED_PATHS = {"dpdk-polled": Polled.name, "sockets-polled": "torc, polled sockets"}
 LONE_KEYS = 4096    # as in bench-polled
-HEADS = ["calls/s", "rate relative to Valkey", "p50 / p99 µs", "CPU µs: servers", "with clients",
-         "CPU relative to Valkey"]
+HEADS = ["calls/s", "relative to Valkey", "p99, µs", "CPU µs: servers", "with clients"]
 Runs = list[Figures]
 
 
@@ -35,10 +34,9 @@ def relative(name: str, own: Runs, peer: Runs) -> list[float]:
 
 def cells(runs: Runs, peer: Runs) -> list[Any]:
     seen, other = medians(runs), medians(peer)
-    rate, cpu = ("" if runs is peer else spread(relative(name, runs, peer)) for name in ("rate", "cpu"))
-    p50, p99, servers, total = (cost_cell(seen[name], other[name]) if name in seen else ""
-                                for name in ("p50", "p99", "servers", "cpu"))
-    return [rate_cell(seen["rate"], other["rate"]), rate, f"{p50} / {p99}", servers, total, cpu]
+    ratio = "" if runs is peer else spread(relative("rate", runs, peer))
+    costs = [cost_cell(seen[name], other[name]) if name in seen else "" for name in ("p99", "servers", "cpu")]
+    return [rate_cell(seen["rate"], other["rate"]), ratio, *costs]
 
 
 def notes(*loads: dict[str, Runs]) -> str:
@@ -100,7 +98,7 @@ def calls(bench: Bench) -> Result:
             seen[name] = in_turns([Polled(bench), torc, proxy, valkey], rounds, keys=keys, **load)
     rows = [[load if store == Polled.name else "", store, *cells(runs, by[valkey.name])]
             for load, by in seen.items() for store, runs in by.items()]
-    gains = [[load, spread(relative("rate", by[Polled.name], by[Torc.name]))] for load, by in seen.items()]
+    gains = [[load, spread(relative("rate", seen[load][Polled.name], seen[load][Torc.name]))] for load in PUTS]
     return Result("\n\n".join([table(["Load", "Store", *HEADS], rows, 2), notes(*seen.values()),
                                table(["Load", "DPDK's rate relative to sockets"], gains)]))
 

@@ -4,10 +4,13 @@ import json
 import math
 from typing import NamedTuple
 
-from sections.rig import Bench, Figures, Result, number, output, series, table
+from sections.rig import Bench, Figures, Result, number, output, table
 
 LINK_MB_PER_S = 10_000      # of values of 1 KiB that 100 GbE carry beside their keys and headers
-NAMES = {"rest": "at rest", "expiry": "mass expiry", "log": "log appends", "division": "split"}
+# The columns: a figure of a work, and its heading.
+COLUMNS = {("join", "MB/s"): "MB/s: join", ("backup", "MB/s"): "backup", ("restore", "MB/s"): "restore",
+           ("log", "MB/s"): "log appends", ("rest", "p99"): "p99 of calls, µs: at rest", ("join", "p99"): "join",
+           ("backup", "p99"): "backup", ("division", "p99"): "split"}
 
 
 class Case(NamedTuple):
@@ -23,8 +26,8 @@ NEAR, FAR = Case(20, 1024), Case(1000, 1024)
 # The works of a case follow each other in one cluster. A restore replaces it, so it comes last.
 WORKS = {NEAR: "rest join backup log restore",
          FAR: "rest join backup log restore",
-         Case(20, 100): "rest join backup expiry division restore",
-         Case(20, 100, sync_us=100): "rest join compaction restore"}
+         Case(20, 100): "rest join backup division restore",
+         Case(20, 100, sync_us=100): "rest join restore"}
 
 
 def simulate(bench: Bench, case: Case) -> dict[str, Figures]:
@@ -34,20 +37,14 @@ def simulate(bench: Bench, case: Case) -> dict[str, Figures]:
     return {figures.pop("work"): figures for figures in map(json.loads, said.splitlines())}
 
 
-def latencies(figures: Figures, rest: Figures) -> list[object]:
-    if "p99" not in figures:
-        return ["", ""]
-    return [series(figures["p50"], figures["p99"], figures["p99.9"]), figures["p99"] / rest["p99"]]
-
-
 def cores(bench: Bench) -> Result:
     """a simulation with a core per node: rates of bulk work, and the latency of calls beside it"""
     seen = {case: simulate(bench, case) for case in WORKS}
-    rows = [[str(case) if work == "rest" else "", NAMES.get(work, work), figures.get("MB/s", ""),
-             *latencies(figures, works["rest"])] for case, works in seen.items() for work, figures in works.items()]
-    heads = ["Simulated: round trip, values", "Work", "MB/s", "calls: p50 / p99 / p99.9 µs", "p99 relative to rest"]
+    rows = [[str(case), *(works[work][figure] if work in works else "" for work, figure in COLUMNS)]
+            for case, works in seen.items()]
+    heads = ["Simulated: round trip, values", *COLUMNS.values()]
     near, far = (math.ceil(LINK_MB_PER_S / seen[case]["join"]["MB/s"]) for case in (NEAR, FAR))
-    return Result(f"{table(heads, rows, texts=2)}\n\nEach figure comes from one run.\n"
+    return Result(f"{table(heads, rows)}\n\n"
                   "Calculated from these rates, and not measured: 100 GbE carry "
                   f"about {number(LINK_MB_PER_S)} MB/s of values of 1 KiB, so a joining node needs {near} workers to "
                   f"fill them, or {far} at a round trip of 1 ms.")

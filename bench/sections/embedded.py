@@ -64,9 +64,8 @@ def embedded(bench: Bench) -> Result:
     for rate in bench.size((1_000, 100_000), (1_000,)):
         with Pair(bench) as pair:
             figures = pair.restart_a_box(flows, rate)
-        rows.append([flows, rate, *(figures[name] for name in ("per_second", "ready_s", "copy_s", "longest_ms"))])
-    return Result(table(["Flows", "Writes/s offered", "Writes/s done", "Start to ready, s", "First flow to ready, s",
-                         "Slowest write, ms"], rows, texts=0))
+        rows.append([flows, *(figures[name] for name in ("per_second", "ready_s", "longest_ms"))])
+    return Result(table(["Flows", "Writes/s", "Start to ready, s", "Slowest write, ms"], rows, texts=0))
 
 
 def appliance(bench: Bench) -> Result:
@@ -91,10 +90,9 @@ def appliance(bench: Bench) -> Result:
             return ["", rate[name] / 1e6, ""]
         return [rate[without] / 1e6, rate[name] / 1e6, spread([100 * loss(run, name) for run in own])]
 
-    forwarded = [[label, busy, *cells(f"{name}_{way}")]
-                 for way, label in ways.items() for name, busy in (("all", flows), ("cached", 1_000))]
+    forwarded = [[label, *cells(f"all_{way}")] for way, label in ways.items()]
     flow_us = spread([(loss(run, "all_churn") - loss(run, "all_established")) * 1e6 / CHURN for run in own])
     return Result(table(["", "New flows/s, a core per box", "Until the other box has one: median, µs", "p90"], new)
-                  + "\n\n" + table(["One core forwards", "Busy flows", "Million packets/s without torc", "with torc",
-                                    "Slower by, %"], forwarded)
-                  + f"\n\nWith {flows:,} busy flows, each new one costs the core {flow_us} µs.")
+                  + "\n\n" + table([f"One core forwards, with {flows:,} flows", "Million packets/s without torc",
+                                    "with torc", "Slower by, %"], forwarded)
+                  + f"\n\nEach new flow costs the core {flow_us} µs.")

@@ -5,20 +5,12 @@ import re
 
 from sections.rig import ROOT, Bench, Result, output, series, spread, table
 
-COLUMNS = 3
 
-
-def kinds(bench: Bench) -> Result:
-    """instructions of each kind of call, of a local lookup, and of idle polls"""
-    counts = bench.json("bench/instructions --json --kinds build/bench/bench-chain --keys 4000 --loops " +
-                        bench.size("60", "5"))["kinds"]
-    cells = [cell for name, count in counts.items() for cell in (name.replace("-", " "), f"{count:,.0f}")]
-    cells += [""] * (-len(cells) % (2 * COLUMNS))
-    rows = [cells[i:i + 2 * COLUMNS] for i in range(0, len(cells), 2 * COLUMNS)]
-    loop = dict(re.findall(r"(\w+) +(\d+) instructions", output(*bench.words("bench/loop build/bench/bench-loop"))))
-    return Result(f"{table(['Call', 'instructions'] * COLUMNS, rows, 2 * COLUMNS)}\n\n"
-                  f"In [your own loop](../using/embedding.md), a local lookup takes {loop['lookup']} instructions, an "
-                  f"idle poll of a node {loop['node_poll']}, and one of a client {loop['client_poll']}.")
+def loop(bench: Bench) -> Result:
+    """instructions of a local lookup, and of idle polls"""
+    counts = dict(re.findall(r"(\w+) +(\d+) instructions", output(*bench.words("bench/loop build/bench/bench-loop"))))
+    return Result(f"In [your own loop](../using/embedding.md), a local lookup takes {counts['lookup']} instructions, "
+                  f"an idle poll of a node {counts['node_poll']}, and one of a client {counts['client_poll']}.")
 
 
 def package(_: Bench) -> Result:
@@ -44,10 +36,3 @@ def engine(bench: Bench) -> Result:
         ["reads of three replicas, relative to the tail alone", spread([run["ratio"] for run in reads])],
         ["puts of two cores, relative to one", spread([run["cross_ratio"] for run in cores])],
         ["the same if each packet stays on its core", spread([run["ratio"] for run in cores])]]))
-
-
-def packets(bench: Bench) -> Result:
-    """system calls and packets per put, counted on a virtual clock"""
-    seen = {window: bench.json(f"build/bench/bench-syscalls --json --window {window}") for window in (1, 16, 256)}
-    return Result(table(["Puts in flight, over sockets", "system calls per put", "packets per put"],
-                        [[str(window), one["calls"], one["packets"]] for window, one in seen.items()]))

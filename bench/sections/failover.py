@@ -25,27 +25,24 @@ STALL_S = 0.1
 DELAY_S = 0.02
 Fault = Callable[[Patient], object]
 
-# Each with its name in bench-pauses.
-FAULTS: dict[str, tuple[str, Fault]] = {
-    "no fault": ("none-disk", lambda _: None),
-    "a follower crashes": ("crash", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGKILL)),
-    "a follower freezes": ("freeze", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGSTOP)),
-    "the leader crashes": ("leader-crash", lambda it: os.kill(it.pids[it.leader], signal.SIGKILL)),
-    "a link between followers fails":
-        ("cut", lambda it: it.stack.enter_context(cut(it.follower(1), it.follower(2)))),
-    "a disk hangs": ("hung-disk", lambda it: it.slow_syncs(it.follower(1), 60000)),
-    "a disk takes 50 ms per sync": ("slow-disk", lambda it: it.slow_syncs(it.follower(1), 50)),
-    "a node is 20 ms late": ("late", lambda it: it.stack.enter_context(delayed(it.follower(1))))}
+FAULTS: dict[str, Fault] = {
+    "no fault": lambda _: None,
+    "a follower crashes": lambda it: os.kill(it.pids[it.follower(1)], signal.SIGKILL),
+    "a follower freezes": lambda it: os.kill(it.pids[it.follower(1)], signal.SIGSTOP),
+    "the leader crashes": lambda it: os.kill(it.pids[it.leader], signal.SIGKILL),
+    "a link between followers fails": lambda it: it.stack.enter_context(cut(it.follower(1), it.follower(2))),
+    "a disk hangs": lambda it: it.slow_syncs(it.follower(1), 60000),
+    "a disk takes 50 ms per sync": lambda it: it.slow_syncs(it.follower(1), 50),
+    "a node is 20 ms late": lambda it: it.stack.enter_context(delayed(it.follower(1)))}
 CRASHES = ("a follower crashes", "the leader crashes")  # the README shows them, so they get more trials
-ONLY_SIMULATED = {"the leader is 20 ms late": "leader-late",
-                  "a follower crashes, with `idle: poll`": "polling-crash",
-                  "the leader crashes, with `idle: poll`": "polling-leader-crash",
-                  "the leader of a pair crashes, without `lag_copies: 1`": "pair-leader-crash"}
-STATES = {"rest": "at rest", "racks": "at rest, in two racks", "restart": "a follower restarts",
-          "restart-leader": "the leader restarts", "transfer": "the leader hands over", "join": "a node joins",
-          "copy": "a long copy is under way", "drain": "a node is drained", "rebalance": "replicas are rebalanced",
-          "split": "partitions split", "return": "a node returns from a crash",
-          "lagging": "another node has just stalled"}
+# The faults and states that are only simulated, with their names in bench-pauses.
+SIMULATED = {"a follower crashes, with `idle: poll`": "polling-crash",
+             "the leader crashes, with `idle: poll`": "polling-leader-crash",
+             "the leader of a pair crashes, without `lag_copies: 1`": "pair-leader-crash"}
+STATES = {"at rest": ["rest"], "at rest, in two racks": ["racks"],
+          "during a change": ["restart", "restart-leader", "transfer", "join", "copy", "drain", "rebalance", "split",
+                              "return"],
+          "another node has just stalled": ["lagging"]}
 
 
 def trials(patients: list[Patient], fault: Fault) -> tuple[str, float]:
@@ -73,7 +70,7 @@ def percent_on_two_copies(bench: Bench, hosts: Hosts, rivals: int) -> str:
 
 def measure(bench: Bench, hosts: Hosts) -> str:
     rows: list[list[object]] = []
-    for words, (_, fault) in FAULTS.items():
+    for words, fault in FAULTS.items():
         own, peer = bench.size((5, 3) if words in CRASHES else (2, 1), (1, 1))
         torc = trials([Torc(bench, hosts) for _ in range(own)], fault)
         etcd = trials([Etcd(bench, hosts) for _ in range(peer)], fault)
@@ -132,34 +129,35 @@ def pair(bench: Bench) -> Result:
 
 
 def pauses(bench: Bench) -> Result:
-    """the slowest put after each fault, in simulated time"""
+    """the slowest put after a crash with polling workers, and in a pair, in simulated time"""
     def simulate(name: str) -> list[float]:
         said = output(bench.build / "tests/cluster/bench-pauses", f"--trials={bench.size(20, 1)}", "--leases=2", name)
         return list(map(float, said.splitlines()[-1].split()[1:3]))
 
-    names = {words: name for words, (name, _) in FAULTS.items()} | ONLY_SIMULATED
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        rows = [[words, *seen] for words, seen in zip(names, pool.map(simulate, names.values()))]
+        rows = [[words, *seen] for words, seen in zip(SIMULATED, pool.map(simulate, SIMULATED.values()))]
     return Result(table(["Simulated fault", "Slowest put, ms: median", "worst"], rows))
 
 
 def states_table(outputs: list[str]) -> str:
     """Makes one table of what bench-pauses has printed for each shape of cluster."""
-    def slowest(cell: str) -> str:
-        return cell if cell == "-" else str(max(map(int, cell.split("/"))))
+    def slowest(shape: dict[str, list[str]], names: list[str], fault: int) -> str:
+        cells = [shape[name][fault] for name in names if name in shape]
+        return str(max((int(ms) for cell in cells if cell != "-" for ms in cell.split("/")), default="-"))
 
     shapes = [{words[0]: words[1:] for words in map(str.split, said.splitlines()) if words} for said in outputs]
-    rows = [[title, *(" / ".join(slowest(shape[state][fault]) if state in shape else "-" for shape in shapes)
-                      for fault in range(5))]
-            for state, title in STATES.items() if any(state in shape for shape in shapes)]
+    rows = [[title, *(" / ".join(slowest(shape, names, fault) for shape in shapes) for fault in range(5))]
+            for title, names in STATES.items()]
     return table(["State", "No fault", "Crash", "Link fails", "Disk hangs", "Control thread hangs"], rows)
 
 
 def states(bench: Bench) -> Result:
     """the slowest call for each state of a cluster and each fault, in simulated time"""
+    names = bench.size([name for row in STATES.values() for name in row], ["restart"])
+
     def simulate(shape: str) -> str:
         return output(bench.build / "tests/cluster/bench-pauses", "--limited", "--trips=0.2", f"--shapes={shape}",
-                      "--faults=crash,cut,hung,control", f"--states={'restart' if bench.quick else ','.join(STATES)}")
+                      "--faults=crash,cut,hung,control", f"--states={','.join(names)}")
 
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return Result(states_table(list(pool.map(simulate, ("pair", "three", "five")))))

@@ -82,14 +82,11 @@ def log(bench: Bench) -> Result:
     test = "build/tests/cluster/test-log-follow log_follow:other_programs_apply_an_entry_when_its_writer_does"
     behind = counted_trips(bench, test, r"until another .* at ([\d,]+) entries/s")
     seen = bench.json("bench/log --json --build build --entries " + bench.size("64000", "12800 --rounds 1"))
-    cpu, counts = seen["cpu_us"], seen["instructions"]
-    cases = {"sockets": "torc, sockets", "one thread": "torc in one thread, without a driver",
-             "libraft": "libraft, with its log on tmpfs"}
+    cpu, cases = seen["cpu_us"], {"sockets": "torc, sockets", "libraft": "libraft, with its log on tmpfs"}
     rows = [[words, *(cost_cell(by[name], by["libraft"]) for by in cpu.values())] for name, words in cases.items()]
     heads = ["CPU of all processes per entry, µs", *(f"{window} in flight" for window in cpu)]
     return Result(
         f"{table(heads, rows)}\n\n{table(['Entries/s', 'p50 / p99 of the trips to a reader'], behind)}\n\n"
-        f"Workers run {counts['no reader']:,} instructions per entry, and {counts['two readers']:,} with two readers.\n"
         f"{legend('libraft')}")
 
 

@@ -2,8 +2,8 @@
 """Pipelines through torc-redis, with the package's 64 partitions and with the Redis guide's one."""
 import contextlib
 
-from sections.calls import HEADS, LOADS, Runs, cells, in_turns, notes
-from sections.rig import RUNS, Bench, Result, table
+from sections.calls import LOADS, Runs, in_turns, notes
+from sections.rig import RUNS, Bench, Result, cost_cell, medians, rate_cell, table
 from sections.stores import Proxy, Store, Torc, Valkey
 
 LAYOUTS = {"64 partitions": 64, "one partition": 1}
@@ -29,9 +29,17 @@ def measure(bench: Bench, disk: bool) -> dict[str, dict[str, Runs]]:
     return seen
 
 
+def cells(by_store: dict[str, Runs]) -> list[str]:
+    """The rates of all stores, then their p99, and then their servers' CPU time."""
+    stores = [medians(runs) for runs in by_store.values()]
+    return [cell(store[name], stores[-1][name])
+            for name, cell in (("rate", rate_cell), ("p99", cost_cell), ("servers", cost_cell)) for store in stores]
+
+
 def layouts(bench: Bench) -> Result:
     """pipelines through torc-redis with 64 partitions and with one, beside Valkey"""
     seen = measure(bench, disk=False) | measure(bench, disk=True)
-    rows = [[load if i == 0 else "", store, *cells(runs, list(by.values())[-1])]
-            for load, by in seen.items() for i, (store, runs) in enumerate(by.items())]
-    return Result(f"{table(['Load', 'Store', *HEADS], rows, 2)}\n\n{notes(*seen.values())}")
+    heads = [head for what in ("calls/s", "p99, µs", "servers' CPU µs")
+             for head in (f"{what}: 64 partitions", "one", "Valkey")]
+    rows = [[load, *cells(by_store)] for load, by_store in seen.items()]
+    return Result(f"{table(['Load', *heads], rows)}\n\n{notes(*seen.values())}")

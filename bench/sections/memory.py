@@ -85,12 +85,11 @@ def box(bench: Bench) -> Result:
     flows, rows = bench.size(800_000, 8000), []
     for workers, largest in (1, ""), (1, "256B"), (8, ""), (8, "256B"):
         with Boxes(bench, workers, largest) as pair:
-            empty = pair.anonymous_mib()
             pair.load(flows)
             pair.kill_last()
             pair.wait("the loss of a box", lambda: not pair.is_whole())
             pair.start_node(2)
             pair.load(flows // 4)
             pair.wait_whole()
-            rows.append([str(workers), largest or "not set", empty, pair.anonymous_mib()])
-    return Result(table(["Workers", "`largest_value`", "At the start, MiB", "After a copy, MiB"], rows, texts=0))
+            rows.append([str(workers), largest or "not set", pair.anonymous_mib()])
+    return Result(table(["Workers", "`largest_value`", "MiB"], rows, texts=0))

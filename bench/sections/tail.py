@@ -157,24 +157,15 @@ def tail(bench: Bench) -> Result:
             for name, work in works.items():
                 seen[name] = [store.watched(lambda: during(store, own, keys, rates[-1]))
                               for store, own in zip((torc, valkey), work)]
-                cells = [cell for one, calm in zip(seen[name], seen[next(iter(works))]) for cell in
-                         (" / ".join(cost_cell(one[p], seen[name][-1][p]) for p in PERCENTILES),
-                          one["p99"] / calm["p99"], one["seconds"])]
-                rows.append([name, rates[-1], *cells, *[""] * (6 - len(cells))])
+                cells = [cell for one in seen[name] for cell in
+                         (" / ".join(cost_cell(one[p], seen[name][-1][p]) for p in PERCENTILES), one["seconds"])]
+                rows.append([name, rates[-1], *cells, *[""] * (4 - len(cells))])
     heads = ["", "calls/s", *(head for name in ("torc", valkey.name)
-                              for head in (f"{name}: p50 / p99 / p99.9 µs", "p99 relative to rest", "seconds"))]
+                              for head in (f"{name}: p50 / p99 / p99.9 µs", "seconds"))]
     notes = legend("Valkey")
     if lagged := [name for name, both in seen.items() if not both[0]["whole"]]:
         notes += f"\nA replica of torc lagged during these rows, or their preparation: {'; '.join(lagged)}."
     return Result(f"{table(heads, rows)}\n\n{notes}")
-
-
-def steps(bench: Bench) -> Result:
-    """instructions of a worker's longest step during background work"""
-    seen = bench.json(f"bench/steps --json build --keys {bench.size(10_000, 4000)}")
-    return Result(f"A call may wait for one step of each worker. With {seen['keys']:,} keys in a partition, the "
-                  "longest takes these thousands of instructions: " +
-                  ", ".join(f"{name} {count / 1e3:,.0f}" for name, count in seen["steps"].items()) + ".")
 
 
 def picture(curves: dict[str, list[Figures]]) -> str:

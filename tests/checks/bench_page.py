@@ -11,6 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "bench"))
 from sections.calls import cells  # noqa: E402
+from sections.failover import states_table  # noqa: E402
 from sections.replay import link_cells  # noqa: E402
 from sections.rig import Bench, Failed, Result, cost_cell, output, rate_cell, ratios, spread  # noqa: E402
 from sections.stores import lag_note  # noqa: E402
@@ -71,13 +72,17 @@ class Page(unittest.TestCase):
     def test_bold_follows_the_printed_medians_even_if_most_pairs_disagree(self):
         own = [{"rate": rate, "p50": 1, "p99": 3, "cpu": 1} for rate in (1, 4, 9)]
         peer = [{"rate": rate, "p50": 2, "p99": 2, "cpu": 1, "servers": 1} for rate in (2, 2, 10)]
-        self.assertEqual(cells(own, peer)[:4], ["4.00", "0.90 (0.50 to 2.00)", "1.00 / **3.00**", ""])
+        self.assertEqual(cells(own, peer), ["4.00", "0.90 (0.50 to 2.00)", "**3.00**", "", "1.00"])
 
     def test_the_busier_direction_fills_a_link(self):
         """A million calls per second of 500 bytes are 4 Gbit/s."""
-        runs = [{"get": {"packets": 2, "bytes_in": 100, "bytes_out": 500, "ns": {"total": ns}}}
+        runs = [{"get": {"bytes_in": 100, "bytes_out": 500, "ns": {"total": ns}}}
                 for ns in (900, 5000, 1000)]
-        self.assertEqual(link_cells(runs, "get"), [2, 100, 500, "7", "25"])
+        self.assertEqual(link_cells(runs, "get"), [100, 500, "7", "25"])
+
+    def test_the_row_of_changes_has_the_slowest_call_of_any(self):
+        pair = "join 3/1 19/2 -  15/1 9/22\nsplit 11/1 17/2 - 2/16 8/1\n"
+        self.assertIn("| during a change | 11 / - | 19 / - | - / - | 16 / - | 22 / - |", states_table([pair, ""]))
 
 
 if __name__ == "__main__":
