@@ -6,8 +6,7 @@
  * joiner acknowledges and applies entries like a full member.
  *
  * The snapshot may be a delta: what changed since the joiner's state. Either replaces the old
- * state only when it is complete (replace.h). docs/internals/membership.md has a table of the
- * states (enum vnode_join).
+ * state only when it is complete (replace.h). enum vnode_join lists the states.
  */
 #include <string.h>
 
