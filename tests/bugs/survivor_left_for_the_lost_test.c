@@ -3,12 +3,18 @@
  * After a forced recovery, chains list the lost members until their leases have ended. When a
  * chain's only survivor stalled in that time, it was left behind in their favour. They then went
  * down, and the chain had no holder left (rule R11).
+ *
+ * The same happened to a survivor that was a former member of a read-only chain, if a new setting
+ * made that chain writable with the lost members alone.
  */
+#include <string.h>
+
 #include "engine/cluster/state.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 #include "tests/harness/rescue.h"
+#include "tests/harness/upgrade.h"
 #include "tests/harness/world_inside.h"
 
 #define MS       TALE_MS
@@ -104,11 +110,57 @@ static void a_survivor_that_restarts_keeps_its_partitions(void **unused)
     recover_and_disturb(restart);
 }
 
+static void ask(struct world *world, struct wire_admin word)
+{
+    assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+}
+
+static void a_former_member_stays_a_holder_if_min_members_falls(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped_pair();
+    config.protect = 0;
+    config.partitions = 1;
+    config.class.min_members = 2;
+    struct world *world = world_create(&config);
+    struct rescue *rescue = rescue_create(world, &config, OPERATOR);
+    assert_true(world_serving(world, 10000 * MS));
+    struct hand hand = hand_new(world, 0);
+    assert_true(hand_open(&hand, 0, 1));
+    durable_put(&hand, 0, KEY, 1);
+
+    /* Node 2 drops out, and does not join again while transfers are paused. */
+    struct wire_admin pause = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    const struct wire_transfer_limits limits = {.fields = WIRE_TRANSFERS_PAUSE};
+    memcpy(pause.bucket, &limits, sizeof limits);
+    ask(world, pause);
+    world_pause(world, 2, 2000 * MS);
+    world_run(world, 3000 * MS);
+    assert_true(state_is_former(world_state(world, 2), 0, 1));
+
+    world_kill(world, 1);
+    world_kill(world, 3);
+    world_run(world, 1000 * MS);
+    const struct rescue_report report = rescue_ask(rescue, 2);
+    assert_true(report.is_ready);
+    rescue_accept(rescue, &report);
+    assert_true(world_run_until(world, is_recovered, NULL, 5000 * MS));
+    ask(world, (struct wire_admin){.verb = WIRE_VERB_MIN_MEMBERS, .first = 1});
+    world_run(world, 3000 * MS);
+
+    assert_int_equal(state_full_up(world_newest(world), 0), 1);
+    durable_is_there(&hand, 0, KEY, 1);
+    durable_put(&hand, 0, KEY, 2);
+    world_destroy(world);
+    rescue_destroy(rescue);
+}
+
 TEST_GROUP(survivor_left_for_the_lost)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_survivor_that_stalls_keeps_its_partitions),
         cmocka_unit_test(a_survivor_that_restarts_keeps_its_partitions),
+        cmocka_unit_test(a_former_member_stays_a_holder_if_min_members_falls),
     };
     return GROUP_RUN(tests);
 }
