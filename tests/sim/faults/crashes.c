@@ -92,6 +92,22 @@ static bool logs_have_copies(const struct crashes *crashes)
     return true;
 }
 
+static void note_harm(struct crashes *crashes, unsigned id)
+{
+    const struct state_member *member = state_member(fate_state(crashes->run->fate), id);
+    crashes->harmed_id = id;
+    crashes->harmed_incarnation = member != NULL ? member->incarnation : 0;
+}
+
+bool crashes_need_both_copies(const struct crashes *crashes)
+{
+    const struct state *state = fate_state(crashes->run->fate);
+    const struct state_member *member =
+        crashes->harmed_id != 0 ? state_member(state, crashes->harmed_id) : NULL;
+    return state_lag_copies(state) == 1 && member != NULL && member->state == STATE_UP &&
+           member->incarnation == crashes->harmed_incarnation;
+}
+
 static void take_others_down(struct crashes *crashes)
 {
     const struct plan *plan = &crashes->run->plan;
@@ -133,10 +149,13 @@ void crashes_strike(struct crashes *crashes, unsigned id, uint64_t for_ns, bool 
     take_down(crashes, id, way, for_ns);
     if (way == DOWN_LOSES_DISK && must_survive) {
         crashes->copied_ns = world_now_ns(world) + for_ns + COPY_NS;
+        note_harm(crashes, id);
         return;
     }
     if (world_node(world, id) == NULL) {
         const uint32_t harm = prng_below(crashes->prng, 4);
+        if (harm < 3 && may_damage)
+            note_harm(crashes, id);
         if (harm == 0 && may_damage)
             disks_damage_log(crashes->disks, id);
         if (harm == 1 && may_shorten)

@@ -20,6 +20,9 @@ struct crashes {
      * complete. Otherwise a chain's only log may have a torn end, and only an operator may continue
      * from that (rule 10). 0: none was wiped. */
     uint64_t copied_ns;
+    /* The member whose log was last wiped or damaged because others had copies of it. */
+    uint32_t harmed_id;
+    uint64_t harmed_incarnation;
 };
 
 /* Takes that node down for so long. In a storm, others may go with it. */
@@ -28,6 +31,11 @@ void crashes_strike(struct crashes *crashes, unsigned id, uint64_t for_ns, bool 
 void crashes_cut_power(struct crashes *crashes, uint64_t for_ns);
 /* All members of the chain crash, and some lose their disks. */
 void crashes_lose_chain(struct crashes *crashes, const struct state *state, uint32_t place);
+
+/* True while a pair with lag_copies: 1 has not noticed that a member with a harmed log is gone. To
+ * leave the other one behind would be a second fault, after which the pair waits for an operator.
+ */
+bool crashes_need_both_copies(const struct crashes *crashes);
 
 /* Starts the nodes whose time has come. */
 void crashes_turn(struct crashes *crashes);

@@ -481,7 +481,8 @@ static void weather_accuse(struct weather *weather)
     const unsigned id = draw_node(weather);
     const uint64_t ns = draw_length_ns(weather, plan_lease_ns(weather->plan) / 4);
     const bool stalls = prng_below(&weather->prng, 4) != 0 && id != world_leader(weather->world);
-    if (!world_control_runs(weather->world, id) || !world_accuse(weather->world, id)) {
+    if (crashes_need_both_copies(&weather->crashes) || !world_control_runs(weather->world, id) ||
+        !world_accuse(weather->world, id)) {
         /* The first moment at which the rules allow it is the most dangerous one. */
         weather->at_ns[WEATHER_ACCUSE] = now_ns + draw_length_ns(weather, beat_ns);
         return;
