@@ -676,6 +676,208 @@ static void a_burst_closes_only_the_subscribers_of_its_channel(void **state)
     HEARS(3, "*4 $8 pmessage $8 room:39? $8 room:399 $1 m");
 }
 
+/* ---- clients that do not wait for the confirmation ---- */
+
+/* As CHECK, but no time passes after the reply. */
+static void check_quickly(unsigned who, const char *line, const char *reply)
+{
+    say(who, line);
+    for (unsigned i = 0; i < 1000000 && user[who]->first != NULL; i++)
+        run(2000);
+    char text[256] = "", *end = text;
+    assert_true(user[who]->out.used < sizeof text);
+    for (size_t i = 0; i < user[who]->out.used; i++)
+        if (user[who]->out.bytes[i] != '\n')
+            *end++ = (char)(user[who]->out.bytes[i] == '\r' ? ' ' : user[who]->out.bytes[i]);
+    connection_taken(user[who], user[who]->out.used);
+    assert_memory_equal(text, reply, strlen(reply));
+}
+
+/* Returns all that the user gets in a second. */
+static const char *heard_in_all(unsigned who)
+{
+    run(1000 * MS);
+    return heard(who, MS);
+}
+
+/* Celery subscribes to the result of each task, reads its key once, and then waits for the message.
+ * A worker sets the key and publishes. */
+static void await_results_as_celery(unsigned worker)
+{
+    start_second();
+    CHECK(worker, "PUBLISH warm up", ":0");
+    CHECK(1, "SUBSCRIBE t0", "*3 $9 subscribe $2 t0 :1");
+    say(1, "UNSUBSCRIBE t0");
+    say(1, "SUBSCRIBE t1");
+    say(1, "UNSUBSCRIBE t0"); /* again, when the result's object is freed */
+    for (char line[] = "SUBSCRIBE t2"; line[11] <= '5'; line[11]++)
+        say(1, line);
+    check_quickly(2, "GET t5", "$-1");
+    check_quickly(
+        worker, "MULTI\r\nSETEX t5 60 r\r\nPUBLISH t5 r\r\nEXEC", "+OK +QUEUED +QUEUED *2");
+    assert_string_equal(heard_in_all(1),
+        "*3 $11 unsubscribe $2 t0 :0 *3 $9 subscribe $2 t1 :1 *3 $11 unsubscribe $2 t0 :1 "
+        "*3 $9 subscribe $2 t2 :2 *3 $9 subscribe $2 t3 :3 *3 $9 subscribe $2 t4 :4 "
+        "*3 $9 subscribe $2 t5 :5 *3 $7 message $2 t5 $1 r");
+}
+
+static void celery_gets_a_result_through_the_same_proxy(void **state)
+{
+    (void)state;
+    await_results_as_celery(0);
+}
+
+static void celery_gets_a_result_through_another_proxy(void **state)
+{
+    (void)state;
+    await_results_as_celery(FAR);
+}
+
+/* The first request of the watch is lost, so the watch begins long after its SUBSCRIBE. */
+static void subscribe_slowly(unsigned who, const char *line)
+{
+    world_lose_if(world, is_of_door, NULL);
+    say(who, line);
+    run(20000);
+    world_lose_if(world, NULL, NULL);
+}
+
+static void a_command_on_the_key_of_a_channel_follows_the_subscription(void **state)
+{
+    (void)state;
+    static const char *const reads[][2] = {{"GET c", "$-1"}, {"MGET a b c", "*3 $-1 $-1 $-1"},
+        {"GET a\r\nGET c", "$-1 $-1"}, {"EVAL \"return redis.call('exists','c')\" 0", ":0"}};
+    start_second();
+    CHECK(FAR, "PUBLISH c m", ":0");
+    CHECK(0, "PUBLISH c m", ":0");
+    for (unsigned i = 0; i < 8; i++) {
+        if (i == 4) /* from now on there is a hub, and the probe is what is late */
+            HAS(ask(3, "SUBSCRIBE c"), ":1");
+        subscribe_slowly(1, "SUBSCRIBE c");
+        check_quickly(2, reads[i % 4][0], reads[i % 4][1]);
+        check_quickly(FAR, "PUBLISH c m", ":");
+        assert_string_equal(heard_in_all(1), "*3 $9 subscribe $1 c :1 *3 $7 message $1 c $1 m");
+        CHECK(1, "RESET", "+RESET");
+    }
+    subscribe_slowly(1, "SUBSCRIBE d");
+    check_quickly(2, "PUBLISH d m", ":");
+    assert_string_equal(heard_in_all(1), "*3 $9 subscribe $1 d :1 *3 $7 message $1 d $1 m");
+}
+
+static bool names_stuck(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to;
+    return memmem(packet, bytes, "stuck", 5) != NULL;
+}
+
+/* The user's further commands wait until world_lose_if ends this. */
+static void get_stuck(unsigned who)
+{
+    world_lose_if(world, names_stuck, NULL);
+    say(who, "SUBSCRIBE stuck");
+    run(20000);
+}
+
+static void queued_subscriptions_get_each_message_once_and_in_its_place(void **state)
+{
+    (void)state;
+    CHECK(1, "SUBSCRIBE a", "*3 $9 subscribe $1 a :1");
+    CHECK(2, "SUBSCRIBE b", "*3 $9 subscribe $1 b :1");
+    check_quickly(0, "PUBLISH b old", ":1"); /* the hub of b has yet to fetch this */
+    get_stuck(1);
+    say(1, "UNSUBSCRIBE a\r\nSUBSCRIBE a b b\r\nPING\r\nUNSUBSCRIBE b\r\nPSUBSCRIBE c*");
+    say(1, "RESET\r\nSUBSCRIBE d");
+    run(100 * MS);
+    check_quickly(0, "PUBLISH a 1\r\nPUBLISH b 2\r\nPUBLISH c 3\r\nPUBLISH d 4", ":1 :1 :0 :0");
+    assert_string_equal(heard_in_all(1), "*3 $7 message $1 a $1 1");
+    world_lose_if(world, NULL, NULL);
+    run(2000 * MS);
+    HEARS(1, "*3 $9 subscribe $5 stuck :2 *3 $11 unsubscribe $1 a :1 *3 $9 subscribe $1 a :2 "
+             "*3 $9 subscribe $1 b :3 *3 $9 subscribe $1 b :3 *3 $7 message $1 b $1 2 "
+             "*2 $4 pong $0  *3 $11 unsubscribe $1 b :2 *3 $10 psubscribe $2 c* :3 "
+             "*4 $8 pmessage $2 c* $1 c $1 3 +RESET *3 $9 subscribe $1 d :1");
+    CHECK(0, "PUBSUB CHANNELS d", "*1 $1 d");
+    CHECK(0, "PUBLISH a 5", ":0");
+    HEARS(1, "");
+}
+
+/* They exceed the window of commands, and the hubs for single channels. */
+static void a_thousand_subscriptions_begin_as_they_arrive(void **state)
+{
+    (void)state;
+    char line[32];
+    start_second();
+    second.budget.max = 64 << 20;
+    get_stuck(FAR);
+    for (unsigned i = 0; i < 1000; i++) {
+        snprintf(line, sizeof line, "SUBSCRIBE task-%u", i);
+        say(FAR, line);
+    }
+    run(100 * MS);
+    CHECK(0, "PUBLISH task-999 r", ":0");
+    world_lose_if(world, NULL, NULL);
+    run(2000 * MS);
+    static const char end[] = ":1001\r\n*3\r\n$7\r\nmessage\r\n$8\r\ntask-999\r\n$1\r\nr\r\n";
+    const struct buffer *out = &user[FAR]->out;
+    assert_true(out->used > sizeof end);
+    assert_memory_equal(out->bytes + out->used - strlen(end), end, strlen(end));
+}
+
+static void a_subscription_that_fails_holds_nothing_back(void **state)
+{
+    (void)state;
+    get_stuck(1);
+    say(1, "SUBSCRIBE \"\"\r\nSUBSCRIBE c");
+    run(100 * MS);
+    check_quickly(0, "SET c v\r\nPUBLISH c m", "+OK :0");
+    run(11000 * MS);
+    const char *got = heard(1, MS);
+    assert_memory_equal(got, "-TRYAGAIN", 9);
+    HAS(got, "-ERR the channel or pattern has 0 bytes");
+    HAS(got, " *3 $9 subscribe $1 c :1 *3 $7 message $1 c $1 m");
+    world_lose_if(world, NULL, NULL);
+    CHECK(0, "GET stuck", "$-1");
+    blocks(2, "BLPOP q 0\r\nSUBSCRIBE q"); /* as in Redis, it is not looked at yet */
+    CHECK(0, "RPUSH q 1", ":1");
+}
+
+static void a_command_waits_only_for_earlier_subscriptions_to_its_key(void **state)
+{
+    (void)state;
+    get_stuck(1);
+    CHECK(0, "GET other", "$-1");
+    CHECK(3, "SELECT 1", "+OK");
+    say(3, "GET stuck");
+    assert_null(door.held);
+    blocks(0, "GET stuck");
+    blocks(2, "SUBSCRIBE stuck");
+    assert_non_null(door.held);
+    connection_lose(user[1]);
+    run(MS);
+    assert_null(door.held);
+    world_lose_if(world, NULL, NULL);
+    run(2000 * MS);
+}
+
+static void a_subscriber_whose_messages_cannot_be_kept_is_closed(void **state)
+{
+    (void)state;
+    get_stuck(1);
+    for (unsigned i = 0; i < 100; i++)
+        say(1, "SUBSCRIBE c");
+    run(100 * MS);
+    for (unsigned i = 0; i < 56; i++) {
+        assert_true(i > 48 || !user[1]->is_lost);
+        publish_long(20000);
+        run(5 * MS);
+    }
+    assert_true(connection_is_over(user[1]));
+    assert_true(LIST_EMPTY(&door.pubsub.hubs));
+}
+
+/* ---- Sentinel and WAIT ---- */
+
 static void sentinel_names_a_proxy_that_reaches_the_cluster(void **state)
 {
     (void)state;
@@ -887,6 +1089,14 @@ int main(int count, char **values)
         TEST(subscribers_of_a_silent_proxy_count_again_when_it_returns),
         TEST(missed_and_malformed_announcements_do_no_lasting_harm),
         TEST(a_burst_closes_only_the_subscribers_of_its_channel),
+        TEST(celery_gets_a_result_through_the_same_proxy),
+        TEST(celery_gets_a_result_through_another_proxy),
+        TEST(a_command_on_the_key_of_a_channel_follows_the_subscription),
+        TEST(queued_subscriptions_get_each_message_once_and_in_its_place),
+        TEST(a_thousand_subscriptions_begin_as_they_arrive),
+        TEST(a_subscription_that_fails_holds_nothing_back),
+        TEST(a_command_waits_only_for_earlier_subscriptions_to_its_key),
+        TEST(a_subscriber_whose_messages_cannot_be_kept_is_closed),
         TEST(a_master_that_is_cut_off_sends_its_clients_away),
         TEST(wait_counts_the_replicas_that_have_the_write),
         TEST(wait_answers_without_the_newest_ring),

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A task is one list of actions on its way to the cluster and back. It waits behind unsettled
- * writes and those of closed connections, and for a place in the torc client. A list that a plain
- * call can do travels as one: that is faster, and works before an upgrade is finished.
+ * writes and those of closed connections, for subscriptions to its keys that are not ready, and for
+ * a place in the torc client. A list that a plain call can do travels as one: that is faster, and
+ * works before an upgrade is finished.
  */
 #ifndef EXECUTOR_TASK_H
 #define EXECUTOR_TASK_H
@@ -52,9 +53,11 @@ struct task {
 
     /* task.c's; all 0 at first. */
     bool writes, is_held;
-    bool needs_list;   /* a plain call cannot tell a long string from a collection */
-    struct task *next; /* of login->delayed, or of door->held */
-    struct mark mark;  /* of a plain call, when it was submitted */
+    bool needs_list; /* a plain call cannot tell a long string from a collection */
+    bool has_met_subscriptions;
+    uint32_t subscriptions; /* the number of the newest one at that time: see pubsub_holds */
+    struct task *next;      /* of login->delayed, or of door->held */
+    struct mark mark;       /* of a plain call, when it was submitted */
     struct fence_write sent;
     struct unsettled_write unsettled;
 };

@@ -57,7 +57,7 @@ void failover_on_silence(struct door *door, struct word announced)
 
 /* ---- to clients ---- */
 
-static void tell(const struct subscription *subscription, const struct cluster_door *failed)
+static void tell(struct subscription *subscription, const struct cluster_door *failed)
 {
     const struct connection *connection = subscription->subscriber->connection;
     const struct cluster_door master = sentinel_master(connection);
@@ -87,7 +87,7 @@ static bool visit(
             if (failed == NULL)
                 return true;
             is_found = true;
-            for (const struct subscription *i = TAILQ_FIRST(&topic->subscriptions); i != NULL;
+            for (struct subscription *i = TAILQ_FIRST(&topic->subscriptions); i != NULL;
                  i = TAILQ_NEXT(i, of_topic))
                 tell(i, failed);
         }

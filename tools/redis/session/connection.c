@@ -52,7 +52,6 @@ void connection_leave_mode(struct connection *connection)
     if (connection->mode != NULL)
         connection->mode->leave(connection);
     connection->mode = NULL;
-    connection->own = NULL;
 }
 
 void connection_close(struct connection *connection)
@@ -650,6 +649,8 @@ static void advance(struct connection *connection)
         connection->has_work |=
             end_commands(connection) && (connection->input != NULL || connection->ahead.count != 0);
     }
+    if (TORC_UNLIKELY(connection->subscriber != NULL))
+        subscribing_look_ahead(connection);
     connection->is_working = false;
 }
 

@@ -56,7 +56,7 @@ struct command_hooks {
 struct connection_mode {
     /* Called before a command begins, perhaps several times. False: it has written the reply. */
     bool (*admits)(struct command *command);
-    /* RESET came, or the connection is closed. Frees connection->own. */
+    /* RESET came, or the connection is closed. */
     void (*leave)(struct connection *connection);
 };
 
@@ -124,7 +124,7 @@ struct connection {
 
     struct transaction *transaction;    /* WATCH or MULTI came, and no EXEC yet; or NULL */
     const struct connection_mode *mode; /* or NULL */
-    void *own;                          /* of the mode */
+    struct subscriber *subscriber;      /* or NULL */
     struct blocked *blocked;            /* the blocking command that runs; or NULL */
     uint64_t sync;                      /* of the roster, for which `waiting` waits; or 0 */
     struct written written;

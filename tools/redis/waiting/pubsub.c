@@ -5,6 +5,7 @@
 #include <search.h>
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "tools/redis/session/connection.h"
 
@@ -16,6 +17,16 @@
 /* Hubs of a login from which on topics share them. That of a prefix asks every worker. */
 #define CHANNEL_HUBS 256u
 #define PREFIX_HUBS  8u
+
+/* Of one connection at a time. Further channels may get a message that is just older. */
+#define PROBES_MAX 64u
+
+/* A message of a pending subscription. The channel's name and the text follow it. */
+struct kept_message {
+    STAILQ_ENTRY(kept_message) listed;
+    uint64_t version;
+    size_t channel_bytes, text_bytes;
+};
 
 /* Small pieces are outside the budget, but there may be any number of these. */
 static void *take(struct door *door, size_t bytes)
@@ -58,7 +69,7 @@ static struct topic *topic_create(struct hub *hub, enum topic_kind kind, struct 
 static void topic_free_unused(struct topic *topic)
 {
     struct hub *hub = topic->hub;
-    if (topic->count != 0)
+    if (!TAILQ_EMPTY(&topic->subscriptions))
         return;
     tdelete(topic, &hub->tree, compare_topics);
     LIST_REMOVE(topic, listed);
@@ -83,37 +94,53 @@ struct subscription *subscription_find(
     return found != NULL ? *found : NULL;
 }
 
-static void subscription_free(struct subscription *subscription)
+/* Returns the index in pubsub.pending_by_name. */
+static size_t list_of(struct word name)
 {
-    struct subscriber *subscriber = subscription->subscriber;
-    struct topic *topic = subscription->topic;
-    tdelete(subscription, &subscriber->tree, compare_subscriptions);
-    TAILQ_REMOVE(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
-    TAILQ_REMOVE(&topic->subscriptions, subscription, of_topic);
-    subscriber->count[topic->kind]--;
-    topic->count--;
-    if (!topic->hub->is_local)
-        roster_remove(topic->hub->roster, subscription->id);
-    budget_return(&topic->hub->door->budget, subscription, sizeof *subscription);
-    topic_free_unused(topic);
+    return XXH3_64bits(name.at, name.bytes) % PENDING_LISTS;
 }
 
-static void leave(struct connection *connection)
+static void begin_pending(struct subscription *subscription)
 {
-    struct subscriber *subscriber = connection->own;
-    while (subscriber->tree != NULL)
-        subscription_free(*(struct subscription **)subscriber->tree);
-    if (subscriber->fault != NULL)
-        LIST_REMOVE(subscriber, listed);
-    connection->door->pubsub.subscribers--;
-    budget_return(&connection->door->budget, subscriber, sizeof *subscriber);
+    struct pubsub *pubsub = &subscription->topic->hub->door->pubsub;
+    const size_t list = list_of(subscription->topic->name);
+    LIST_INSERT_HEAD(&pubsub->pending_by_name[list], subscription, pending);
+    pubsub->pending++;
 }
 
-static const struct connection_mode mode = {.admits = subscriber_admits, .leave = leave};
-
-struct subscriber *subscriber_of(const struct connection *connection)
+static void end_pending(struct subscription *subscription)
 {
-    return connection->mode == &mode ? connection->own : NULL;
+    LIST_REMOVE(subscription, pending);
+    subscription->topic->hub->door->pubsub.pending--;
+}
+
+/* Lets the next door_step look at the tasks that pubsub_holds has kept back. */
+static void wake_held(struct door *door)
+{
+    door->held_ns = 0;
+}
+
+static void end_probe(struct subscription *subscription)
+{
+    subscription->subscriber->probes -= subscription->probe != NULL;
+    torc_watcher_close(subscription->probe);
+    subscription->probe = NULL;
+}
+
+static size_t bytes_of(const struct kept_message *kept)
+{
+    return sizeof *kept + kept->channel_bytes + kept->text_bytes;
+}
+
+/* Returns the oldest kept message, which the caller frees; or NULL. */
+static struct kept_message *take_kept(struct subscription *subscription)
+{
+    struct kept_message *kept = STAILQ_FIRST(&subscription->kept);
+    if (kept != NULL) {
+        STAILQ_REMOVE_HEAD(&subscription->kept, listed);
+        subscription->subscriber->kept_bytes -= bytes_of(kept);
+    }
+    return kept;
 }
 
 static struct subscriber *subscriber_create(struct connection *connection)
@@ -124,67 +151,221 @@ static struct subscriber *subscriber_create(struct connection *connection)
     *subscriber = (struct subscriber){.connection = connection};
     for (int kind = 0; kind < TOPIC_KINDS; kind++)
         TAILQ_INIT(&subscriber->subscriptions[kind]);
-    connection->mode = &mode;
-    connection->own = subscriber;
+    connection->subscriber = subscriber;
     connection->door->pubsub.subscribers++;
     return subscriber;
 }
 
-static void leave_unless_subscribed(struct connection *connection)
+static void subscriber_free_unused(struct subscriber *subscriber)
 {
-    const struct subscriber *subscriber = subscriber_of(connection);
-    if (subscriber != NULL && subscriber->tree == NULL)
-        connection_leave_mode(connection);
+    struct connection *connection = subscriber->connection;
+    if (subscriber->tree != NULL)
+        return;
+    if (subscriber->fault != NULL)
+        LIST_REMOVE(subscriber, listed);
+    connection->subscriber = NULL;
+    connection->door->pubsub.subscribers--;
+    budget_return(&connection->door->budget, subscriber, sizeof *subscriber);
 }
 
-static bool add_subscription(struct subscriber *subscriber, struct topic *topic, uint64_t after)
+static void subscription_free_unused(struct subscription *subscription)
+{
+    struct subscriber *subscriber = subscription->subscriber;
+    struct topic *topic = subscription->topic;
+    struct door *door = topic->hub->door;
+    if (subscription->is_confirmed || subscription->wishes != 0)
+        return;
+    if (subscription_readiness(subscription) == TORC_STATUS_BUSY)
+        wake_held(door);
+    end_probe(subscription);
+    end_pending(subscription);
+    for (struct kept_message *kept; (kept = take_kept(subscription)) != NULL;)
+        budget_return(&door->budget, kept, bytes_of(kept));
+    tdelete(subscription, &subscriber->tree, compare_subscriptions);
+    TAILQ_REMOVE(&topic->subscriptions, subscription, of_topic);
+    budget_return(&door->budget, subscription, sizeof *subscription);
+    topic_free_unused(topic);
+    subscriber_free_unused(subscriber);
+}
+
+static struct subscription *add_subscription(struct subscriber *subscriber, struct topic *topic)
 {
     struct door *door = topic->hub->door;
     struct subscription *subscription = take(door, sizeof *subscription);
     if (subscription == NULL)
-        return false;
+        return NULL;
     const struct connection *connection = subscriber->connection;
     *subscription = (struct subscription){.topic = topic,
         .subscriber = subscriber,
         .id = {topic->name, topic->kind, (uint8_t)connection->database, channels_span(connection)},
-        .after = after};
-    if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL ||
-        (!topic->hub->is_local && !roster_add(topic->hub->roster, subscription->id))) {
-        tdelete(subscription, &subscriber->tree, compare_subscriptions);
+        .number = ++door->pubsub.subscriptions,
+        .wishes = 1};
+    if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL) {
         budget_return(&door->budget, subscription, sizeof *subscription);
-        return false;
+        return NULL;
     }
+    STAILQ_INIT(&subscription->kept);
     TAILQ_INSERT_TAIL(&topic->subscriptions, subscription, of_topic);
-    TAILQ_INSERT_TAIL(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
-    subscriber->count[topic->kind]++;
-    topic->count++;
-    return true;
+    begin_pending(subscription);
+    return subscription;
 }
 
-bool subscribe(struct connection *connection, struct hub *hub, enum topic_kind kind,
-    struct word name, uint64_t after)
+struct subscription *subscription_create(
+    struct connection *connection, struct hub *hub, enum topic_kind kind, struct word name)
 {
-    struct subscriber *subscriber = subscriber_of(connection);
-    if (subscription_find(subscriber, kind, name) != NULL)
-        return true;
+    struct subscriber *subscriber = connection->subscriber;
     if (subscriber == NULL && (subscriber = subscriber_create(connection)) == NULL)
-        return false;
+        return NULL;
     struct topic *topic = topic_find(hub, kind, name);
     if (topic == NULL)
         topic = topic_create(hub, kind, name);
-    const bool is_added = topic != NULL && add_subscription(subscriber, topic, after);
+    struct subscription *subscription = topic != NULL ? add_subscription(subscriber, topic) : NULL;
     if (topic != NULL)
         topic_free_unused(topic);
-    leave_unless_subscribed(connection);
-    return is_added;
+    subscriber_free_unused(subscriber);
+    return subscription;
+}
+
+void subscription_release(struct subscription *subscription)
+{
+    subscription->wishes--;
+    subscription_free_unused(subscription);
+}
+
+/* ---- until a subscription is ready ---- */
+
+static bool probed(void *context, struct torc_watcher *watcher, const struct torc_event *event)
+{
+    struct subscription *subscription = context;
+    (void)watcher;
+    subscription->status = event->status;
+    subscription->after = event->version;
+    end_probe(subscription);
+    wake_held(subscription->topic->hub->door);
+    return false;
+}
+
+void subscription_probe(struct subscription *subscription, const struct torc_watch *watch)
+{
+    struct subscriber *subscriber = subscription->subscriber;
+    struct torc_client *client = subscription->topic->hub->login->client;
+    if (subscriber->probes < PROBES_MAX &&
+        torc_client_watch(client, watch, probed, subscription, &subscription->probe) == 0)
+        subscriber->probes++;
+}
+
+enum torc_status subscription_readiness(const struct subscription *subscription)
+{
+    const struct hub *hub = subscription->topic->hub;
+    if (subscription->status != TORC_STATUS_OK)
+        return subscription->status;
+    if (hub->watcher == NULL && !hub->is_local)
+        return hub->status;
+    return hub->is_ready && subscription->probe == NULL ? TORC_STATUS_OK : TORC_STATUS_BUSY;
+}
+
+static struct word channel_of(struct word key)
+{
+    const bool is_shard =
+        key.bytes >= SHARD_SUFFIX_BYTES &&
+        memcmp(key.at + key.bytes - SHARD_SUFFIX_BYTES, SHARD_SUFFIX, SHARD_SUFFIX_BYTES) == 0;
+    return (struct word){key.at, key.bytes - (is_shard ? SHARD_SUFFIX_BYTES : 0)};
+}
+
+/* Only subscriptions of the task's own user count, so that no account can delay another. */
+static bool awaits_subscription(const struct task *task, const struct torc_action *action)
+{
+    const struct connection *connection = task->command->connection;
+    const struct word name = channel_of(word_from(action->key));
+    const struct subscription *i;
+    LIST_FOREACH(i, &connection->door->pubsub.pending_by_name[list_of(name)], pending)
+    {
+        const struct topic *topic = i->topic;
+        const bool is_of_key = topic->kind != TOPIC_PATTERN && word_equals(topic->name, name) &&
+                               topic->hub->bucket == action->bucket;
+        const bool is_earlier = (int32_t)(task->subscriptions - i->number) >= 0;
+        if (is_of_key && is_earlier && topic->hub->login == connection->login &&
+            subscription_readiness(i) == TORC_STATUS_BUSY)
+            return true;
+    }
+    return false;
+}
+
+/* Rule P18. A task ignores subscriptions that come while it waits, or a popular channel would keep
+ * it waiting for ever. */
+bool pubsub_holds(struct task *task)
+{
+    if (!task->has_met_subscriptions)
+        task->subscriptions = task->command->connection->door->pubsub.subscriptions;
+    task->has_met_subscriptions = true;
+    for (uint32_t i = 0; i < task->count; i++)
+        if (awaits_subscription(task, &task->action[i]))
+            return true;
+    return false;
+}
+
+/* ---- confirmed subscriptions ---- */
+
+/* If a later SUBSCRIBE names it, the subscription is pending again. */
+static void withdraw(struct subscription *subscription)
+{
+    struct subscriber *subscriber = subscription->subscriber;
+    const struct topic *topic = subscription->topic;
+    TAILQ_REMOVE(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
+    subscriber->count[topic->kind]--;
+    if (!topic->hub->is_local)
+        roster_remove(topic->hub->roster, subscription->id);
+    subscription->is_confirmed = false;
+    begin_pending(subscription);
+    subscription_free_unused(subscription);
+}
+
+/* NULL: there is none, or `subscriber` is NULL. */
+static struct subscription *any_confirmed(const struct subscriber *subscriber)
+{
+    for (int kind = 0; kind < TOPIC_KINDS && subscriber != NULL; kind++)
+        if (subscriber->count[kind] != 0)
+            return TAILQ_FIRST(&subscriber->subscriptions[kind]);
+    return NULL;
+}
+
+static void leave(struct connection *connection)
+{
+    for (struct subscription *i; (i = any_confirmed(connection->subscriber)) != NULL;)
+        withdraw(i);
+}
+
+static const struct connection_mode mode = {.admits = subscriber_admits, .leave = leave};
+
+struct subscriber *subscriber_of(const struct connection *connection)
+{
+    return connection->mode == &mode ? connection->subscriber : NULL;
+}
+
+bool subscription_confirm(struct subscription *subscription)
+{
+    struct subscriber *subscriber = subscription->subscriber;
+    const struct topic *topic = subscription->topic;
+    if (subscription->is_confirmed)
+        return true;
+    if (!topic->hub->is_local && !roster_add(topic->hub->roster, subscription->id))
+        return false;
+    end_pending(subscription);
+    subscription->is_confirmed = true;
+    TAILQ_INSERT_TAIL(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
+    subscriber->count[topic->kind]++;
+    subscriber->connection->mode = &mode;
+    return true;
 }
 
 void unsubscribe(struct connection *connection, enum topic_kind kind, struct word name)
 {
-    struct subscription *subscription = subscription_find(subscriber_of(connection), kind, name);
-    if (subscription != NULL)
-        subscription_free(subscription);
-    leave_unless_subscribed(connection);
+    struct subscription *subscription = subscription_find(connection->subscriber, kind, name);
+    if (subscription == NULL || !subscription->is_confirmed)
+        return;
+    withdraw(subscription);
+    if (any_confirmed(connection->subscriber) == NULL)
+        connection_leave_mode(connection);
 }
 
 /* ---- messages ---- */
@@ -209,13 +390,23 @@ static size_t unread_max(const struct subscriber *subscriber)
     return memory / 4 < UNREAD_MAX ? memory / 4 : UNREAD_MAX;
 }
 
+/* True if the subscriber may get another message. */
+static bool has_room(struct subscriber *subscriber)
+{
+    const struct connection *connection = subscriber->connection;
+    const struct command *confirming = subscriber->confirming;
+    const size_t unread = connection->out.used - connection->sent + subscriber->kept_bytes;
+    if (unread == 0)
+        subscriber->read_ns = connection->door->now_ns;
+    return unread + (confirming != NULL ? confirming->reply.buffer.used : 0) <=
+           unread_max(subscriber);
+}
+
 static void push(struct subscriber *subscriber, struct reply *message)
 {
     struct connection *connection = subscriber->connection;
     struct buffer *out = &connection->out;
     const size_t unread = out->used - connection->sent;
-    if (unread == 0)
-        subscriber->read_ns = connection->door->now_ns;
     if (connection->sent > unread) { /* a client that is always behind never empties the buffer */
         memmove(out->bytes, out->bytes + connection->sent, unread);
         out->used = unread;
@@ -224,8 +415,7 @@ static void push(struct subscriber *subscriber, struct reply *message)
     if (!message->is_cut)
         message->buffer.bytes[0] = connection->is_resp3 ? '>' : '*';
     struct reply *held = subscriber->confirming != NULL ? &subscriber->confirming->reply : NULL;
-    const size_t waiting = unread + (held != NULL ? held->buffer.used : 0);
-    if (waiting > unread_max(subscriber) || message->is_cut ||
+    if (!has_room(subscriber) || message->is_cut ||
         !(held != NULL ? buffer_append(&held->buffer, message->buffer.bytes, message->buffer.used)
                        : connection_push(connection, message)))
         condemn(subscriber, "it does not read its messages");
@@ -244,20 +434,50 @@ static struct reply message_of(const struct topic *topic, struct word channel, s
     return message;
 }
 
-void subscription_tell(
-    const struct subscription *subscription, struct word channel, struct word text)
+/* Rule P17. The version tells later whether the message is older than the probe's answer. */
+static void keep(
+    struct subscription *subscription, uint64_t version, struct word channel, struct word text)
 {
+    struct subscriber *subscriber = subscription->subscriber;
+    const struct kept_message head = {
+        .version = version, .channel_bytes = channel.bytes, .text_bytes = text.bytes};
+    struct kept_message *kept =
+        has_room(subscriber) ? take(subscriber->connection->door, bytes_of(&head)) : NULL;
+    if (kept == NULL) {
+        condemn(subscriber, "too many messages came before its SUBSCRIBE was confirmed");
+        return;
+    }
+    *kept = head;
+    uint8_t *bytes = memcpy(kept + 1, channel.at, channel.bytes);
+    if (text.bytes != 0)
+        memcpy(bytes + channel.bytes, text.at, text.bytes);
+    STAILQ_INSERT_TAIL(&subscription->kept, kept, listed);
+    subscriber->kept_bytes += bytes_of(kept);
+}
+
+void subscription_tell(struct subscription *subscription, struct word channel, struct word text)
+{
+    if (!subscription->is_confirmed) {
+        keep(subscription, UINT64_MAX, channel, text);
+        return;
+    }
     struct reply message = message_of(subscription->topic, channel, text);
     push(subscription->subscriber, &message);
     buffer_free(&message.buffer);
 }
 
-static struct word channel_of(struct word key)
+void subscription_catch_up(struct subscription *subscription)
 {
-    const bool is_shard =
-        key.bytes >= SHARD_SUFFIX_BYTES &&
-        memcmp(key.at + key.bytes - SHARD_SUFFIX_BYTES, SHARD_SUFFIX, SHARD_SUFFIX_BYTES) == 0;
-    return (struct word){key.at, key.bytes - (is_shard ? SHARD_SUFFIX_BYTES : 0)};
+    const struct subscriber *subscriber = subscription->subscriber;
+    if (!subscription->is_confirmed)
+        return;
+    for (struct kept_message *kept; (kept = take_kept(subscription)) != NULL;) {
+        const struct word channel = {(const uint8_t *)(kept + 1), kept->channel_bytes};
+        const struct word text = {channel.at + channel.bytes, kept->text_bytes};
+        if (kept->version > subscription->after && subscriber->fault == NULL)
+            subscription_tell(subscription, channel, text);
+        budget_return(&subscriber->connection->door->budget, kept, bytes_of(kept));
+    }
 }
 
 const struct topic *hub_next_topic(
@@ -287,14 +507,17 @@ void hub_deliver(const struct hub *hub, const struct torc_event *event, const ch
                 continue;
             if (fault != NULL)
                 condemn(i->subscriber, fault);
-            else
+            else if (i->is_confirmed)
                 push(i->subscriber, &message);
+            else
+                keep(i, event->version, channel_of(key), word_from(event->value));
         }
         buffer_free(&message.buffer);
     }
 }
 
-/* Redis has no word for missed messages but the end of the connection. */
+/* Redis has no word for missed messages but the end of the connection. But if the hub has ended,
+ * the SUBSCRIBE of a pending subscription can still answer with an error. */
 static void condemn_all(const struct hub *hub, const char *fault)
 {
     for (int kind = 0; kind < TOPIC_KINDS; kind++)
@@ -302,23 +525,26 @@ static void condemn_all(const struct hub *hub, const char *fault)
              topic = LIST_NEXT(topic, listed))
             for (struct subscription *i = TAILQ_FIRST(&topic->subscriptions); i != NULL;
                  i = TAILQ_NEXT(i, of_topic))
-                condemn(i->subscriber, fault);
+                if (i->is_confirmed || hub->watcher != NULL)
+                    condemn(i->subscriber, fault);
 }
 
 static bool take_event(void *context, struct torc_watcher *watcher, const struct torc_event *event)
 {
     struct hub *hub = context;
     hub->is_ready |= event->kind == TORC_EVENT_READY;
+    if (event->kind == TORC_EVENT_READY || event->kind == TORC_EVENT_END)
+        wake_held(hub->door);
     if (event->kind == TORC_EVENT_MESSAGE)
         message_receive(hub, event);
     if (event->kind == TORC_EVENT_GAP)
         condemn_all(hub, "the nodes no longer have some messages that it may have missed");
     if (event->kind != TORC_EVENT_END)
         return true;
-    condemn_all(hub, torc_status_text((int)event->status));
     torc_watcher_close(watcher);
     hub->watcher = NULL;
     hub->status = event->status;
+    condemn_all(hub, torc_status_text((int)event->status));
     return false;
 }
 
@@ -462,6 +688,8 @@ void pubsub_step(struct door *door)
         (void)fprintf(stderr, "torc-redis: closed subscriber %" PRIu64 ": %s\n", connection->id,
             subscriber->fault);
         pubsub->closed++;
+        LIST_REMOVE(subscriber, listed); /* its pending subscriptions end with their commands */
+        subscriber->fault = NULL;
         connection_leave_mode(connection);
         connection->is_ending = true;
         connection_lose(connection);

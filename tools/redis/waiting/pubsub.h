@@ -3,6 +3,12 @@
  * Publish and subscribe. A channel is a key, and a message is an event of that key. A hub is a
  * watch for the subscribers of one login: of one channel, or of a prefix.
  *
+ * Redis subscribes the moment a SUBSCRIBE arrives, and clients such as Celery rely on that: they
+ * read the key of the channel's name without waiting for the confirmation, and expect a message if
+ * the key is missing. So a subscription is created when its SUBSCRIBE arrives. It is *pending*
+ * until that command confirms it, and keeps its messages meanwhile (rule P17). Until the nodes have
+ * answered its watch, commands on that key wait (rule P18).
+ *
  *   pubsub.c           hubs, topics, subscriptions, and the way of a message
  *   pubsub_commands.c  the commands
  *   long_messages.c    messages that exceed one event
@@ -24,6 +30,7 @@ struct command;
 struct connection;
 struct door;
 struct login;
+struct task;
 
 /* The key of a shard channel is its name and these bytes. */
 #define SHARD_SUFFIX       "\0shard"
@@ -36,27 +43,37 @@ struct topic {
     struct hub *hub;
     struct word name;
     enum topic_kind kind;
-    uint32_t count;
 };
 
 struct subscription {
-    TAILQ_ENTRY(subscription) of_topic, of_subscriber;
+    TAILQ_ENTRY(subscription) of_topic;
+    TAILQ_ENTRY(subscription) of_subscriber; /* if it is confirmed */
+    LIST_ENTRY(subscription) pending;        /* otherwise */
     struct topic *topic;
     struct subscriber *subscriber;
-    struct topic_id id; /* in the roster */
-    uint64_t after;     /* messages up to this version were published before it began */
+    struct topic_id id;         /* in the roster */
+    uint64_t after;             /* messages up to this version were published before it began */
+    struct torc_watcher *probe; /* that asks for `after`; or NULL */
+    enum torc_status status;    /* of that probe */
+    uint32_t number;            /* in the order of their creation; it wraps around */
+    uint32_t wishes;            /* one for each time that an unanswered SUBSCRIBE names it */
+    bool is_confirmed;
+    STAILQ_HEAD(, kept_message) kept;
 };
 
-/* What a connection in the mode of subscribers has. */
+/* A connection has this while it has subscriptions, and the mode while one is confirmed. */
 struct subscriber {
     LIST_ENTRY(subscriber) listed; /* if it has a fault */
     struct connection *connection;
-    struct command *confirming; /* a SUBSCRIBE whose reply messages have to follow; or NULL */
+    struct command *running;    /* the SUBSCRIBE that has its turn; or NULL */
+    struct command *confirming; /* the same, once messages have to follow its reply */
     const char *fault;          /* why it is about to be closed; or NULL */
-    void *tree;                 /* of tsearch: its subscriptions */
+    void *tree;                 /* of tsearch: all its subscriptions */
     uint64_t read_ns;           /* the last turn in which a message found nothing unread */
-    TAILQ_HEAD(, subscription) subscriptions[TOPIC_KINDS];
-    uint32_t count[TOPIC_KINDS];
+    size_t kept_bytes;          /* of the messages of its pending subscriptions */
+    uint32_t commands, probes;  /* that are under way */
+    TAILQ_HEAD(, subscription) subscriptions[TOPIC_KINDS]; /* that are confirmed */
+    uint32_t count[TOPIC_KINDS];                           /* of those */
 };
 
 struct hub {
@@ -78,16 +95,21 @@ struct hub {
 
 struct subscribing;
 
+#define PENDING_LISTS 1024u
+
 struct pubsub {
     LIST_HEAD(, hub) hubs;
     LIST_HEAD(, roster) rosters;
     LIST_HEAD(, roster_peer) peers;
     struct tallies tallies;
     LIST_HEAD(, subscriber) faulty;
-    TAILQ_HEAD(, subscribing) commands; /* that wait for their hub */
+    TAILQ_HEAD(, subscribing) commands; /* that have their turn */
     uint32_t topics[TOPIC_KINDS], subscribers;
-    uint64_t closed;    /* subscribers that did not read, or would have missed a message */
-    uint64_t uncounted; /* topics of other proxies that found no memory */
+    uint64_t closed;        /* subscribers that did not read, or would have missed a message */
+    uint64_t uncounted;     /* topics of other proxies that found no memory */
+    uint32_t subscriptions; /* that were created */
+    uint32_t pending;
+    LIST_HEAD(, subscription) pending_by_name[PENDING_LISTS];
 };
 
 /* ---- pubsub.c ---- */
@@ -115,20 +137,33 @@ const struct topic *hub_next_topic(
 /* Passes a message on to its subscribers. With a `fault`, it closes their connections instead. */
 void hub_deliver(const struct hub *hub, const struct torc_event *event, const char *fault);
 
-/* The connection's subscriptions; NULL: it has none. */
+/* The connection's subscriptions; NULL: none is confirmed. */
 struct subscriber *subscriber_of(const struct connection *connection);
 
 /* NULL: there is none, or `subscriber` is NULL. */
 struct subscription *subscription_find(
     const struct subscriber *subscriber, enum topic_kind kind, struct word name);
 /* Sends a message of this proxy to one subscriber. */
-void subscription_tell(
-    const struct subscription *subscription, struct word channel, struct word text);
+void subscription_tell(struct subscription *subscription, struct word channel, struct word text);
 
-/* False: no memory. */
-bool subscribe(struct connection *connection, struct hub *hub, enum topic_kind kind,
-    struct word name, uint64_t after);
+/* Returns a new, pending subscription with one wish. NULL: no memory. */
+struct subscription *subscription_create(
+    struct connection *connection, struct hub *hub, enum topic_kind kind, struct word name);
+/* Starts the probe of a new subscription, unless its connection has too many under way. */
+void subscription_probe(struct subscription *subscription, const struct torc_watch *watch);
+/* Returns OK if it gets every message from now on, BUSY before, or why it never will. */
+enum torc_status subscription_readiness(const struct subscription *subscription);
+/* Call with OK from that. False: no memory. */
+bool subscription_confirm(struct subscription *subscription);
+/* Sends the messages that it has kept. Call once its confirmation is written. */
+void subscription_catch_up(struct subscription *subscription);
+/* Takes back one wish. A pending subscription ends with its last one. */
+void subscription_release(struct subscription *subscription);
 void unsubscribe(struct connection *connection, enum topic_kind kind, struct word name);
+
+/* Call while door->pubsub.pending is not 0. True: the task has to wait in door->held, since it uses
+ * the key of a channel whose subscription is not ready yet. */
+bool pubsub_holds(struct task *task);
 
 /* ---- pubsub_commands.c ---- */
 
@@ -137,6 +172,8 @@ void unsubscribe(struct connection *connection, enum topic_kind kind, struct wor
 bool pubsub_delays(struct command *command);
 /* The function `admits` of the mode. */
 bool subscriber_admits(struct command *command);
+/* Call when a connection with a `subscriber` may have new commands: creates their subscriptions. */
+void subscribing_look_ahead(struct connection *connection);
 /* Answers the commands whose hub is ready or has failed, or whose time is over. */
 void subscribing_step(struct door *door);
 

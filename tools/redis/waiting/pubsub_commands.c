@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * SUBSCRIBE takes effect once its hubs are ready, and is answered once the roster has announced
- * that. A hub that others use may lag, so the command also asks where the channel's partition
- * stands now, and older messages are not delivered. That probe is a short watch of the channel,
- * which the nodes refuse if the account may not read it.
+ * A SUBSCRIBE creates its subscriptions when it arrives, even if earlier ones are still unanswered.
+ * In its turn it confirms them once their hubs are ready, and it is answered once the roster has
+ * announced that. A hub that others use may lag, so a subscription also asks where the channel's
+ * partition stands now, and older messages are not delivered. That probe is a short watch of the
+ * channel, which the nodes refuse if the account may not read it.
  */
 #include <string.h>
 
@@ -11,25 +12,16 @@
 #include "tools/redis/session/connection.h"
 #include "tools/redis/session/errors.h"
 
-#define PROBES_MAX   64u /* of one command; further channels may get a message that is just older */
 /* Clients seldom repeat SUBSCRIBE, so it outlasts a failover. */
 #define SUBSCRIBE_NS UINT64_C(10000000000)
 
-/* One name of the command. */
-struct wish {
-    struct subscribing *subscribing;
-    struct hub *hub;
-    struct torc_watcher *probe; /* NULL: it needs none, or has `version` */
-    uint64_t version;
-};
-
 struct subscribing {
-    TAILQ_ENTRY(subscribing) listed;
+    TAILQ_ENTRY(subscribing) listed; /* from its turn on */
     struct command *command;
-    enum torc_status status;
-    uint64_t sync; /* of the roster; 0: the command has not taken effect */
-    uint32_t wishes, ready, probes;
-    struct wish wish[];
+    struct door *door;
+    uint64_t sync; /* of the roster; 0: the command has confirmed nothing */
+    uint32_t names, wishes, ready;
+    struct subscription *wish[]; /* one for each name */
 };
 
 static void run_subscribe(struct command *command);
@@ -53,10 +45,15 @@ static struct word key_of(enum topic_kind kind, struct word name, uint8_t *room)
     return (struct word){room, name.bytes + SHARD_SUFFIX_BYTES};
 }
 
+static bool is_name(struct word name)
+{
+    return name.bytes != 0 && name.bytes <= TOPIC_BYTES_MAX;
+}
+
 /* False, after an error. */
 static bool name_fits(struct reply *reply, struct word name)
 {
-    if (name.bytes != 0 && name.bytes <= TOPIC_BYTES_MAX)
+    if (is_name(name))
         return true;
     reply_error(reply, "ERR the channel or pattern has %zu bytes; torc takes 1 to %zu", name.bytes,
         TOPIC_BYTES_MAX);
@@ -84,107 +81,26 @@ static void reply_change(struct command *command, const struct word *name)
         reply_null(&command->reply);
 }
 
-/* ---- SUBSCRIBE ---- */
+/* ---- a SUBSCRIBE arrives ---- */
 
-static size_t bytes_of(uint32_t wishes)
+static void answer_unsubscribe(struct command *command);
+
+static size_t bytes_of(uint32_t names)
 {
-    return sizeof(struct subscribing) + wishes * sizeof(struct wish);
+    return sizeof(struct subscribing) + names * sizeof(struct subscription *);
 }
 
-static void subscribe_all(struct subscribing *subscribing)
+/* Also called for a command that is dropped or refused before it runs. */
+static void release(struct command *command)
 {
-    struct command *command = subscribing->command;
-    for (uint32_t i = 0; i < subscribing->wishes; i++) {
-        const struct word name = word_at(&command->words, i + 1);
-        const struct wish *wish = &subscribing->wish[i];
-        if (!subscribe(command->connection, wish->hub, kind_of(command), name, wish->version)) {
-            reply_error(&command->reply, ERROR_NO_MEMORY);
-            continue;
-        }
-        subscriber_of(command->connection)->confirming = command;
-        reply_change(command, &name);
-        reply_count(command);
-    }
-    subscribing->sync = roster_sync(subscribing->wish->hub->roster);
-}
-
-/* With OK, the command has its reply. */
-static void finish(struct subscribing *subscribing, enum torc_status status)
-{
-    struct command *command = subscribing->command;
-    struct door *door = command->connection->door;
-    struct subscriber *subscriber = subscriber_of(command->connection);
-    if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_UPGRADE)
-        reply_error(&command->reply, "ERR %s", torc_status_text((int)status));
-    else if (status != TORC_STATUS_OK)
-        reply_failure(&command->reply, command, NULL,
-            &(struct torc_result){.outcome = TORC_REFUSED, .status = status});
-    if (subscriber != NULL)
-        subscriber->confirming = NULL;
-    for (uint32_t i = 0; i < subscribing->wishes; i++) {
-        torc_watcher_close(subscribing->wish[i].probe);
-        hub_release(subscribing->wish[i].hub);
-    }
-    TAILQ_REMOVE(&door->pubsub.commands, subscribing, listed);
-    budget_return(&door->budget, subscribing, bytes_of(subscribing->wishes));
-    command->hooks = NULL;
-    connection_answered(command);
-}
-
-static bool has_ended(const struct hub *hub)
-{
-    return hub->watcher == NULL && !hub->is_local;
-}
-
-/* Returns OK once all hubs are ready and all probes are answered, BUSY before, or a failure. */
-static enum torc_status readiness(struct subscribing *subscribing)
-{
-    if (subscribing->status != TORC_STATUS_OK)
-        return subscribing->status;
-    for (; subscribing->ready < subscribing->wishes; subscribing->ready++) {
-        const struct wish *wish = &subscribing->wish[subscribing->ready];
-        if (has_ended(wish->hub))
-            break;
-        if (!wish->hub->is_ready || wish->probe != NULL)
-            return TORC_STATUS_BUSY;
-    }
+    struct subscribing *subscribing = command->own;
+    if (subscribing->wishes == subscribing->names)
+        subscribing->wish[0]->subscriber->commands--;
     for (uint32_t i = 0; i < subscribing->wishes; i++)
-        if (has_ended(subscribing->wish[i].hub))
-            return subscribing->wish[i].hub->status;
-    return TORC_STATUS_OK;
-}
-
-/* Of a pipeline of such commands, only the last waits for the roster. */
-static bool awaits_roster(const struct subscribing *subscribing)
-{
-    const struct command *next = subscribing->command->next;
-    return (next == NULL || next->kind == NULL || next->kind->run != run_subscribe) &&
-           roster_awaits(subscribing->wish->hub->roster, subscribing->sync);
-}
-
-void subscribing_step(struct door *door)
-{
-    for (struct subscribing *i = TAILQ_FIRST(&door->pubsub.commands), *next; i != NULL; i = next) {
-        const enum torc_status status = i->sync == 0 ? readiness(i) : TORC_STATUS_OK;
-        next = TAILQ_NEXT(i, listed);
-        if (status == TORC_STATUS_OK && i->sync == 0)
-            subscribe_all(i);
-        if (status == TORC_STATUS_OK ? !awaits_roster(i) : status != TORC_STATUS_BUSY)
-            finish(i, status);
-        else if (door->now_ns >= i->command->deadline_ns)
-            finish(i, status == TORC_STATUS_OK ? status : TORC_STATUS_TIMED_OUT);
-    }
-}
-
-static bool probed(void *context, struct torc_watcher *watcher, const struct torc_event *event)
-{
-    struct wish *wish = context;
-    if (event->kind == TORC_EVENT_END)
-        wish->subscribing->status = event->status;
-    wish->version = event->version;
-    wish->probe = NULL;
-    torc_watcher_close(watcher);
-    return false;
+        subscription_release(subscribing->wish[i]);
+    budget_return(&subscribing->door->budget, subscribing, bytes_of(subscribing->names));
+    command->hooks = NULL;
+    command->own = NULL;
 }
 
 static bool is_forbidden(const struct login *login, const struct torc_watch *watch)
@@ -194,16 +110,12 @@ static bool is_forbidden(const struct login *login, const struct torc_watch *wat
                                          !login_has_key(login, word_from(watch->key)));
 }
 
-/* False: no memory. */
-static bool begin_wish(struct subscribing *subscribing, uint32_t i)
+/* Returns the connection's subscription to that name, with one more wish. NULL: no memory. */
+static struct subscription *wish_for(
+    struct connection *connection, uint16_t bucket, enum topic_kind kind, struct word name)
 {
-    const struct command *command = subscribing->command;
-    const struct connection *connection = command->connection;
-    const struct word name = word_at(&command->words, i + 1);
-    const enum topic_kind kind = kind_of(command);
-    struct wish *wish = &subscribing->wish[i];
     uint8_t room[TORC_LIST_KEY_BYTES_MAX];
-    struct torc_watch watch = {.bucket = command->bucket,
+    struct torc_watch watch = {.bucket = bucket,
         .flags = TORC_WATCH_MESSAGES,
         .key = word_bytes(key_of(kind, name, room))};
     if (kind == TOPIC_PATTERN) {
@@ -215,20 +127,169 @@ static bool begin_wish(struct subscribing *subscribing, uint32_t i)
     const bool is_local = is_of_sentinel && is_forbidden(connection->login, &watch);
     if (is_of_sentinel && connection->door->contact.is_watched)
         failover_announce(connection);
-    *wish = (struct wish){.subscribing = subscribing,
-        .hub = is_local ? hub_hold_local(connection) : hub_hold(connection, watch)};
-    if (wish->hub == NULL)
+    struct subscription *subscription = subscription_find(connection->subscriber, kind, name);
+    if (subscription != NULL) {
+        subscription->wishes++;
+        return subscription;
+    }
+    struct hub *hub = is_local ? hub_hold_local(connection) : hub_hold(connection, watch);
+    if (hub == NULL)
+        return NULL;
+    const bool needs_probe = kind != TOPIC_PATTERN && (hub->is_prefix || hub->holders > 1);
+    subscription = subscription_create(connection, hub, kind, name);
+    if (subscription != NULL && needs_probe)
+        subscription_probe(subscription, &watch);
+    hub_release(hub);
+    return subscription;
+}
+
+/* Gives the command its subscriptions, unless it has them. False: no memory. */
+static bool prepare(struct command *command, uint16_t bucket)
+{
+    static const struct command_hooks hooks = {.release = release};
+    struct connection *connection = command->connection;
+    const uint32_t names = command->words.count - 1;
+    if (command->own != NULL)
+        return true;
+    struct subscribing *subscribing = budget_take(&connection->door->budget, bytes_of(names));
+    if (subscribing == NULL)
         return false;
-    if (kind != TOPIC_PATTERN && (wish->hub->is_prefix || wish->hub->holders > 1) &&
-        subscribing->probes++ < PROBES_MAX)
-        (void)torc_client_watch(connection->login->client, &watch, probed, wish, &wish->probe);
+    *subscribing =
+        (struct subscribing){.command = command, .door = connection->door, .names = names};
+    command->hooks = &hooks;
+    command->own = subscribing;
+    for (uint32_t i = 0; i < names; i++, subscribing->wishes++) {
+        subscribing->wish[i] =
+            wish_for(connection, bucket, kind_of(command), word_at(&command->words, i + 1));
+        if (subscribing->wish[i] == NULL) {
+            release(command);
+            return false;
+        }
+    }
+    connection->subscriber->commands++;
     return true;
 }
 
-static void cancel(struct command *command)
+static bool has_only_names(const struct command *command)
 {
-    if (command->connection->is_lost)
-        finish(command->own, TORC_STATUS_STOPPED);
+    for (uint32_t i = 1; i < command->words.count; i++)
+        if (!is_name(word_at(&command->words, i)))
+            return false;
+    return true;
+}
+
+/* Prepares the SUBSCRIBEs of a list of commands. It stops, and returns false, at a command that
+ * might block or change the connection's database or user, or when memory runs out. */
+static bool prepare_all(struct command *first, uint16_t bucket)
+{
+    for (struct command *i = first; i != NULL; i = i->next) {
+        const struct command_kind *kind = i->kind;
+        if (kind == NULL || kind->answer == answer_unsubscribe || kind->answer == answer_ping)
+            continue;
+        if (kind->run != run_subscribe)
+            return false;
+        if (i->own == NULL && has_only_names(i) && !prepare(i, bucket))
+            return false;
+    }
+    return true;
+}
+
+/* Rule P17. A SUBSCRIBE in a split MULTI may be followed by anything. */
+void subscribing_look_ahead(struct connection *connection)
+{
+    const struct command *running = connection->subscriber->running;
+    if (running == NULL || running->parent != NULL || connection->is_lost)
+        return;
+    if (prepare_all(connection->waiting, running->bucket) && connection->ahead.count != 0)
+        (void)prepare_all(connection->ahead.first, running->bucket);
+}
+
+/* ---- it has its turn ---- */
+
+static struct roster *roster_of_command(const struct subscribing *subscribing)
+{
+    return subscribing->wish[0]->topic->hub->roster;
+}
+
+static void confirm_all(struct subscribing *subscribing)
+{
+    struct command *command = subscribing->command;
+    command->connection->subscriber->confirming = command;
+    for (uint32_t i = 0; i < subscribing->wishes; i++) {
+        const struct word name = word_at(&command->words, i + 1);
+        if (!subscription_confirm(subscribing->wish[i])) {
+            reply_error(&command->reply, ERROR_NO_MEMORY);
+            continue;
+        }
+        reply_change(command, &name);
+        reply_count(command);
+    }
+    for (uint32_t i = 0; i < subscribing->wishes; i++)
+        subscription_catch_up(subscribing->wish[i]);
+    subscribing->sync = roster_sync(roster_of_command(subscribing));
+}
+
+/* With OK, the command has its reply. */
+static void finish(struct subscribing *subscribing, enum torc_status status)
+{
+    struct command *command = subscribing->command;
+    struct subscriber *subscriber = command->connection->subscriber;
+    if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_UPGRADE)
+        reply_error(&command->reply, "ERR %s", torc_status_text((int)status));
+    else if (status != TORC_STATUS_OK)
+        reply_failure(&command->reply, command, NULL,
+            &(struct torc_result){.outcome = TORC_REFUSED, .status = status});
+    subscriber->running = subscriber->confirming = NULL;
+    TAILQ_REMOVE(&subscribing->door->pubsub.commands, subscribing, listed);
+    release(command);
+    connection_answered(command);
+}
+
+/* Returns OK once all its subscriptions are ready, BUSY before, or a failure. */
+static enum torc_status readiness(struct subscribing *subscribing)
+{
+    for (; subscribing->ready < subscribing->wishes; subscribing->ready++) {
+        const enum torc_status status =
+            subscription_readiness(subscribing->wish[subscribing->ready]);
+        if (status != TORC_STATUS_OK)
+            return status;
+    }
+    enum torc_status status = TORC_STATUS_OK; /* a hub may have ended since it was ready */
+    for (uint32_t i = 0; i < subscribing->wishes && status == TORC_STATUS_OK; i++)
+        status = subscription_readiness(subscribing->wish[i]);
+    return status;
+}
+
+/* Of a pipeline of such commands, only the last waits for the roster. */
+static bool awaits_roster(const struct subscribing *subscribing)
+{
+    return subscribing->wish[0]->subscriber->commands == 1 &&
+           roster_awaits(roster_of_command(subscribing), subscribing->sync);
+}
+
+static void step(struct subscribing *subscribing)
+{
+    const struct command *command = subscribing->command;
+    if (command->connection->is_lost) {
+        finish(subscribing, TORC_STATUS_STOPPED);
+        return;
+    }
+    const enum torc_status status =
+        subscribing->sync == 0 ? readiness(subscribing) : TORC_STATUS_OK;
+    if (status == TORC_STATUS_OK && subscribing->sync == 0)
+        confirm_all(subscribing);
+    if (status == TORC_STATUS_OK ? !awaits_roster(subscribing) : status != TORC_STATUS_BUSY)
+        finish(subscribing, status);
+    else if (subscribing->door->now_ns >= command->deadline_ns)
+        finish(subscribing, status == TORC_STATUS_OK ? status : TORC_STATUS_TIMED_OUT);
+}
+
+void subscribing_step(struct door *door)
+{
+    for (struct subscribing *i = TAILQ_FIRST(&door->pubsub.commands), *next; i != NULL; i = next) {
+        next = TAILQ_NEXT(i, listed);
+        step(i);
+    }
 }
 
 /* StackExchange.Redis subscribes to one channel at connect, on which Redis never says anything.
@@ -242,9 +303,7 @@ static bool is_silent_channel(const struct command *command)
 
 static void run_subscribe(struct command *command)
 {
-    static const struct command_hooks hooks = {.cancel = cancel};
     struct door *door = command->connection->door;
-    const uint32_t wishes = command->words.count - 1;
     bool is_sound = !command->connection->is_lost;
     for (uint32_t i = 1; i < command->words.count && is_sound; i++)
         is_sound = name_fits(&command->reply, word_at(&command->words, i));
@@ -257,23 +316,18 @@ static void run_subscribe(struct command *command)
         connection_answered(command);
         return;
     }
-    struct subscribing *subscribing = budget_take(&door->budget, bytes_of(wishes));
-    if (subscribing == NULL) {
+    if (!prepare(command, command->bucket)) {
         command_refuse(command, ERROR_NO_MEMORY);
         return;
     }
-    *subscribing = (struct subscribing){.command = command, .wishes = wishes};
-    memset(subscribing->wish, 0, wishes * sizeof *subscribing->wish);
+    struct subscribing *subscribing = command->own;
+    struct subscriber *subscriber = command->connection->subscriber;
     TAILQ_INSERT_TAIL(&door->pubsub.commands, subscribing, listed);
-    command->hooks = &hooks;
-    command->own = subscribing;
     command->deadline_ns = door->now_ns + SUBSCRIBE_NS;
-    for (uint32_t i = 0; i < wishes; i++)
-        if (!begin_wish(subscribing, i)) {
-            reply_error(&command->reply, ERROR_NO_MEMORY);
-            finish(subscribing, TORC_STATUS_OK);
-            return;
-        }
+    subscriber->running = command;
+    if (subscriber->commands == 1) /* whether it is the last of a pipeline */
+        subscribing_look_ahead(command->connection);
+    step(subscribing);
 }
 
 /* ---- UNSUBSCRIBE, and the mode ---- */
