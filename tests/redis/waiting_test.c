@@ -802,6 +802,38 @@ static void queued_subscriptions_get_each_message_once_and_in_its_place(void **s
     HEARS(1, "");
 }
 
+/* With RESP3, a subscriber may select another database, and its subscriptions stay in theirs. */
+static void a_queued_subscription_is_in_the_database_of_its_command(void **state)
+{
+    (void)state;
+    settings.channels = DOOR_CHANNELS_DATABASE;
+    CHECK(2, "SELECT 1", "+OK");
+    HAS(ask(1, "HELLO 3"), "proto :3");
+    CHECK(1, "SUBSCRIBE a", ">3 $9 subscribe $1 a :1");
+    CHECK(1, "SELECT 1", "+OK");
+    say(1, "SUBSCRIBE b\r\nUNSUBSCRIBE a\r\nSUBSCRIBE a");
+    assert_string_equal(heard_in_all(1),
+        ">3 $9 subscribe $1 b :2 >3 $11 unsubscribe $1 a :1 >3 $9 subscribe $1 a :2");
+    CHECK(0, "PUBLISH a old", ":0");
+    CHECK(2, "PUBLISH a new", ":1");
+    HEARS(1, ">3 $7 message $1 a $3 new");
+}
+
+static void a_queued_subscription_is_of_the_user_of_its_command(void **state)
+{
+    (void)state;
+    struct login other = door.own;
+    HAS(ask(1, "HELLO 3"), "proto :3");
+    CHECK(1, "SUBSCRIBE a", ">3 $9 subscribe $1 a :1");
+    connection_use(user[1], &other); /* as AUTH does */
+    say(1, "SUBSCRIBE b\r\nUNSUBSCRIBE a\r\nSUBSCRIBE a");
+    HAS(heard_in_all(1), ">3 $9 subscribe $1 a :2");
+    const struct login *watching =
+        subscription_find(user[1]->subscriber, TOPIC_CHANNEL, word_of("a"))->topic->hub->login;
+    CHECK(1, "RESET", "+RESET");
+    assert_ptr_equal(watching, &other);
+}
+
 /* They exceed the window of commands, and the hubs for single channels. */
 static void a_thousand_subscriptions_begin_as_they_arrive(void **state)
 {
@@ -1093,6 +1125,8 @@ int main(int count, char **values)
         TEST(celery_gets_a_result_through_another_proxy),
         TEST(a_command_on_the_key_of_a_channel_follows_the_subscription),
         TEST(queued_subscriptions_get_each_message_once_and_in_its_place),
+        TEST(a_queued_subscription_is_in_the_database_of_its_command),
+        TEST(a_queued_subscription_is_of_the_user_of_its_command),
         TEST(a_thousand_subscriptions_begin_as_they_arrive),
         TEST(a_subscription_that_fails_holds_nothing_back),
         TEST(a_command_waits_only_for_earlier_subscriptions_to_its_key),

@@ -178,8 +178,24 @@ static bool has_only_names(const struct command *command)
     return true;
 }
 
+/* With RESP3, a connection keeps its subscriptions through SELECT and AUTH. A queued SUBSCRIBE must
+ * not share one of those, since an UNSUBSCRIBE before it may end that. */
+static bool names_foreign_subscription(const struct command *command)
+{
+    const struct connection *connection = command->connection;
+    for (uint32_t i = 1; i < command->words.count; i++) {
+        const struct subscription *found = subscription_find(
+            connection->subscriber, kind_of(command), word_at(&command->words, i));
+        if (found != NULL && (found->id.database != connection->database ||
+                                 found->topic->hub->login != connection->login))
+            return true;
+    }
+    return false;
+}
+
 /* Prepares the SUBSCRIBEs of a list of commands. It stops, and returns false, at a command that
- * might block or change the connection's database or user, or when memory runs out. */
+ * might block or change the connection's database or user, at a SUBSCRIBE that has to wait for its
+ * turn, or when memory runs out. */
 static bool prepare_all(struct command *first, uint16_t bucket)
 {
     for (struct command *i = first; i != NULL; i = i->next) {
@@ -188,7 +204,9 @@ static bool prepare_all(struct command *first, uint16_t bucket)
             continue;
         if (kind->run != run_subscribe)
             return false;
-        if (i->own == NULL && has_only_names(i) && !prepare(i, bucket))
+        if (i->own != NULL || !has_only_names(i))
+            continue;
+        if (names_foreign_subscription(i) || !prepare(i, bucket))
             return false;
     }
     return true;
