@@ -45,7 +45,8 @@ struct partition {
     uint64_t begun, reported_losses;
     /* Since then. */
     bool is_reset;
-    uint32_t given_up; /* nodes whose copies an operator or on_loss: empty has done without */
+    uint32_t given_up;     /* nodes whose copies an operator or on_loss: empty has done without */
+    uint32_t done_without; /* those of earlier waits, if the chain has lacked members ever since */
 };
 
 struct promise {
@@ -314,6 +315,11 @@ static void follow_served(struct promise *promise, uint32_t place)
     partition->begun = state->chain[place].begun;
     partition->reported_losses = state->chain[place].loss.number;
     partition->is_reset = false;
+    /* If the chain has resumed without a copy that an operator gave up, it has one copy fewer of
+     * its entries, until another member has joined. */
+    const bool is_short = count_of(members) < promised;
+    partition->done_without =
+        is_short ? (partition->done_without | partition->given_up) & ~members : 0;
     partition->given_up = 0;
 }
 
@@ -385,7 +391,7 @@ static void judge_loss(struct promise *promise, uint32_t place, struct copy_end 
     if ((partition->members & ~gone) != 0)
         broken(promise, name, "is given up, although the last full member %d still has it (N6)",
             __builtin_ctz(partition->members & ~gone));
-    if (count_of(reached & gone) < partition->promised)
+    if (count_of(reached & (gone | partition->done_without)) < partition->promised)
         broken(promise, name, "is given up, although only %u of its %u copies are gone (N2)",
             count_of(reached & gone), partition->promised);
     for (unsigned id = 1; id <= promise->plan->world.nodes && on_loss != RING_ON_LOSS_EMPTY; id++)

@@ -25,6 +25,7 @@ struct rules_seen {
     uint64_t epoch, begun; /* epoch 0: nothing here */
     uint64_t last, committed;
     uint8_t position, length;
+    uint8_t worker;
     uint64_t kept; /* 1 + changes of the state that had this member in the chain; 0: none seen */
 };
 
@@ -321,10 +322,10 @@ void rules_check_read(
  * Would it answer reads of a chain that goes on without it? Each read looks at the same lease, and
  * a tail's word needs it too.
  */
-static void check_lease(
-    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t row, uint32_t i)
+static void check_lease(struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t i,
+    struct rules_seen *seen)
 {
-    struct rules_seen *seen = seen_of(rules, row, id);
+    const uint32_t row = row_of_vnode(rules, set, i);
     uint64_t now = fate_state(rules->fate)->changes + 1;
     if (seen->kept == now || !set->chains.lease || !is_full(seen) ||
         EXCUSED(stale_member, set->vnode[i].gave_up == seen->epoch))
@@ -404,6 +405,16 @@ bool rules_saw_quota_refused(const struct rules *rules)
     return rules->saw_quota_refused;
 }
 
+/* A worker keeps its ring until the read leases that it has granted end. True if the node has
+ * meanwhile joined this chain again on another worker. This one's replica is then judged only by
+ * its lease. */
+static bool has_moved_on(const struct node *node, unsigned worker, const struct chain *chain,
+    const struct rules_seen *seen)
+{
+    return chain->epoch < seen->epoch && worker != seen->worker &&
+           node->worker[worker]->vnodes.ring->epoch < seen->epoch;
+}
+
 void rules_check(struct rules *rules, unsigned id, unsigned worker)
 {
     const struct node *node = world_node(rules->world, id);
@@ -420,11 +431,20 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
         const uint64_t revived =
             fate_revived(rules->fate, rules->name[row], set->chains.chain[i].epoch);
         const uint64_t life = revived > begun ? revived : begun;
+        struct rules_seen *seen = seen_of(rules, row, id);
+        if (has_moved_on(node, worker, &set->chains.chain[i], seen)) {
+            const struct chain *chain = &set->chains.chain[i];
+            struct rules_seen former = {
+                .epoch = chain->epoch, .position = chain->position, .length = chain->length};
+            check_lease(rules, id, set, i, &former);
+            continue;
+        }
         if (!is_as_seen(rules, id, set, i, life)) {
             struct inside_vnode vnode = inside_vnode(node, worker, i);
             check_vnode(rules, id, &vnode, life);
         }
-        check_lease(rules, id, set, row, i);
+        seen->worker = (uint8_t)worker;
+        check_lease(rules, id, set, i, seen);
     }
     if (inside_log_used(node, worker) > inside_log_capacity(node, worker))
         broken(rules, id, 0, "the log stream uses more memory than it has");
