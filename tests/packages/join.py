@@ -120,7 +120,7 @@ def listen_empties_no_bucket(first: Server) -> None:
     before = first.files()
     assert "torc bucket change cache" in first.command("listen", "127.0.1.9", status=1)
     assert first.files() == before
-    first.ask("bucket", "remove", "cache", "--yes")
+    first.ask("bucket", "remove", "cache")
 
 
 def files_keep_their_comments(second: Server) -> None:
