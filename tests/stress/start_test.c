@@ -173,7 +173,8 @@ static void a_lack_of_memory_gets_other_advice_if_a_log_is_damaged(void **state)
 
     assert_int_equal(scar_delete_files(world, 1, TORC_DISK_STREAM_WORKER, SCAR_NEWEST), 1);
     assert_int_equal(restore_into(world, 1, error), -TORC_ENOMEM);
-    assert_non_null(strstr(error, "holds more than fits into memory, and is damaged"));
+    assert_non_null(
+        strstr(error, "holds more than fits into memory, and this node has a damaged log"));
     assert_non_null(strstr(error, "raise memory.total"));
     assert_non_null(strstr(error, "shows details")); /* the message is not cut off */
     assert_int_equal(restore_into(world, PARTITIONS, error), 0);

@@ -78,9 +78,9 @@ static int restore_refused(const struct restore *restore, int error)
     }
     const char *const too_large =
         report->damaged > 0
-            ? "holds more than fits into memory, and is damaged, which can bring deleted keys "
-              "back: raise memory.total, and set memory.sessions and memory.log back if they were "
-              "lowered"
+            ? "holds more than fits into memory, and this node has a damaged log, which can bring "
+              "deleted keys back: raise memory.total, and set memory.sessions and memory.log back "
+              "if they were lowered"
             : "holds more than fits into memory: set memory.total and memory.sessions back to "
               "their former values, and memory.log to twice its former value";
     const char *what =
