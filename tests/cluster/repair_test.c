@@ -3,6 +3,7 @@
  * No step of a repair needs a resource that only the repair can free (docs/internals/repair.md).
  * The logs have the least memory that a node accepts, so the writes of two partitions fill them.
  */
+#include "engine/replication/memory/memory.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
@@ -561,11 +562,39 @@ static void a_chain_with_stuck_writes_gives_its_quota_up(void **unused)
     ends_repaired(&scene);
 }
 
+/* A joiner reserves memory for the entries in doubt, too. If the leader counted only the data, it
+ * would lend that memory to other chains, or choose a joiner that then waits for ever. */
+static void the_leader_counts_the_memory_of_entries_in_doubt(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin_unequal(&scene, RING_DURABILITY_DISK, 3);
+    struct world *world = scene.world;
+    limit(world, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_PAUSE});
+    disk_sim_sick(world_disk(world, 3), UINT64_MAX / 2, 0);
+    flood(&scene, 3, 1);
+    world_kill(world, 3);
+    world_run(world, 2 * S);
+    unsigned in_doubt = 0;
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        if (!state_is_read_only(world_newest(world), p))
+            continue;
+        const struct vnode_set *set = set_of(world, divide_member(world, p, 0));
+        const uint32_t needed = reserve_at_rest(set, set->by_place[p]);
+        in_doubt += needed > vnode_limits_used(set, set->by_place[p]) + 1;
+        assert_true(quotas_blocks_of(leader_of(world), p) >= needed);
+    }
+    assert_int_not_equal(in_doubt, 0);
+    limit(world, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_RESUME});
+    ends_repaired(&scene);
+}
+
 TEST_GROUP(repair)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(holders_with_full_logs_join_each_other),
         cmocka_unit_test(large_entries_stream_too),
+        cmocka_unit_test(the_leader_counts_the_memory_of_entries_in_doubt),
         cmocka_unit_test(a_new_member_needs_no_log_as_large_as_its_tails),
         cmocka_unit_test(full_tails_leave_memory_for_one_transfer),
         cmocka_unit_test(chains_with_full_logs_can_grow),

@@ -55,11 +55,14 @@ static bool add(struct usage_report *report, uint32_t index, enum usage_choice c
     /* Headroom counts as used, or the leader could lend it to another chain. */
     const uint32_t used =
         (uint32_t)quota_blocks_for(__atomic_load_n(&vnode->bytes, __ATOMIC_RELAXED));
-    const uint32_t unused = quota > used ? quota - used : 0;
+    const uint32_t holds = __atomic_load_n(&vnode->holds, __ATOMIC_RELAXED);
+    /* A read-only chain cannot take a lower quota into its log, so its former one still counts. */
+    const uint32_t most = state_is_read_only(state, place) && holds > quota ? holds : quota;
+    const uint32_t unused = most > used ? most - used : 0;
     const uint32_t headroom = __atomic_load_n(&vnode->headroom, __ATOMIC_RELAXED);
     const struct wire_usage usage = {.partition = state_name_of(state, place),
         .what = WIRE_FACT_USAGE,
-        .holds_more = __atomic_load_n(&vnode->holds, __ATOMIC_RELAXED) > quota,
+        .holds_more = holds > quota,
         .epoch = (uint16_t)state->epoch,
         .used = used + (headroom < unused ? headroom : unused),
         .needs = __atomic_load_n(&vnode->needs, __ATOMIC_RELAXED)};
