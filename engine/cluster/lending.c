@@ -74,10 +74,13 @@ static void look_at_chain(struct lending *lending, uint32_t place)
     }
     if (!is_first || state->chain[place].length == 0)
         return;
+    lending->has_borrower |= quota > share;
+    /* Q1 leaves it out, since its use includes the most that its entries in doubt could take. */
+    if (state_is_read_only(state, place))
+        return;
     lending->member[replica[0].member].heads++;
     lending->member[replica[0].member].used += lending->use[place].used;
     lending->used += lending->use[place].used;
-    lending->has_borrower |= quota > share;
 }
 
 void lending_look(struct lending *lending)
@@ -350,7 +353,8 @@ static bool is_known(const struct lending *lending, uint32_t place)
     return known;
 }
 
-/* Serves the chains at which writes wait, and then those that are crowded. */
+/* Serves the chains at which writes wait, and then those that are crowded. A read-only chain could
+ * not use a higher quota. */
 static void serve_all(struct changes *changes)
 {
     const struct lending *lending = changes->lending;
@@ -361,7 +365,7 @@ static void serve_all(struct changes *changes)
             const uint32_t quota = state_quota(state, p);
             const bool asks =
                 use->needs > quota ? waiting : !waiting && lending_is_crowded(use->used, quota);
-            if (asks && is_known(lending, p) && !is_full(changes))
+            if (asks && !state_is_read_only(state, p) && is_known(lending, p) && !is_full(changes))
                 serve(changes, p);
         }
     }

@@ -135,6 +135,30 @@ static unsigned own_quotas(const struct bank *bank)
     return count;
 }
 
+/* The use that a read-only chain reports includes the most that its entries in doubt could take. */
+static void read_only_chains_neither_borrow_nor_keep_others_from_it(void **state)
+{
+    (void)state;
+    struct bank *bank = bank_create(PARTITIONS, 3, 3);
+    struct state_chain *chain = bank->states.state.chain;
+    uint8_t bytes[COMMAND_BYTES];
+    struct command_own_quota *change = ((struct command_quotas *)bytes)->chain;
+    chain[1].flags |= STATE_CHAIN_READ_ONLY;
+    bank->use[1].used = SHARE;
+    lending_look(&bank->lending);
+    assert_int_equal(lending_decide(&bank->lending, change), 0);
+
+    for (uint32_t p = 1; p < PARTITIONS - 20; p++) {
+        chain[p].flags |= STATE_CHAIN_READ_ONLY;
+        bank->use[p].used = SHARE;
+    }
+    bank->use[0] = (struct lending_use){.used = SHARE, .needs = SHARE + 1, .holds = SHARE};
+    lending_look(&bank->lending);
+    assert_int_not_equal(lending_decide(&bank->lending, change), 0);
+    assert_false(change[0].capped);
+    bank_destroy(bank);
+}
+
 static void one_chain_gets_half_of_a_worker_and_gives_it_back(void **state)
 {
     (void)state;
@@ -306,6 +330,7 @@ static void an_image_keeps_own_quotas(void **state)
 TEST_GROUP(cluster_lending)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(read_only_chains_neither_borrow_nor_keep_others_from_it),
         cmocka_unit_test(one_chain_gets_half_of_a_worker_and_gives_it_back),
         cmocka_unit_test(chains_that_fill_evenly_borrow_nothing),
         cmocka_unit_test(each_chain_gets_its_share_in_any_order),
