@@ -60,8 +60,33 @@ static void it_does_not_take_itself_for_who_it_was(void **unused)
     assert_true(notified >= 3);
 }
 
+/* With logs, its earlier incarnation goes down only after another member has answered it. That one
+ * refused to, since the leader came from a forwarded address and was up as another incarnation. */
+static void behind_a_forwarded_address_it_gets_the_answer_that_it_needs(void **unused)
+{
+    (void)unused;
+    unsigned led_again = 0;
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        struct sim *sim = sim_begin(seed, 3, 3, 3);
+        sim->on_disk = true;
+        sim_boot(sim);
+        (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+        const uint32_t leader = sim_leader(sim);
+        sim->node[leader].is_forwarded = true;
+        sim_run(sim, 100 * MS);
+        led_again += restart_leader(sim, leader);
+        (void)SIM_UNTIL(
+            sim, sim_member(sim, leader)->incarnation == sim->node[leader].incarnation, 2000 * MS);
+        sim_end(sim);
+    }
+    assert_true(led_again >= 3);
+}
+
 TEST_GROUP(leader_counts_its_former_self)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(it_does_not_take_itself_for_who_it_was)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_does_not_take_itself_for_who_it_was),
+        cmocka_unit_test(behind_a_forwarded_address_it_gets_the_answer_that_it_needs),
+    };
     return GROUP_RUN(tests);
 }

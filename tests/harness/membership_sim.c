@@ -197,6 +197,7 @@ static void sim_collect(struct sim *sim, uint32_t index)
     while ((packet = mailbox_peek(&node->shared.from_control)) != NULL) {
         struct torc_addr from = sim_address(index);
         from.ip += sim->moved;
+        from.port += node->is_forwarded ? 1000 : 0;
         sim_put(sim, from, packet->address, packet->data, packet->bytes);
         mailbox_pop(&node->shared.from_control, 1);
     }

@@ -132,7 +132,8 @@ bool address_fits(const struct membership *m, const struct state_member *member,
            (configured != NULL && configured->is_named && address_equals(at, configured->address));
 }
 
-/* True if the member is up as another incarnation, and this node hears a leader that would know. */
+/* True if the member is up as another incarnation, and this node hears a leader that would know.
+ * If the member itself leads, it needs this node's answer to take that incarnation down. */
 static bool is_up_as_another(const struct membership *m, uint32_t id, uint64_t incarnation)
 {
     const struct state_member *member = state_member(&m->state, id);
@@ -141,7 +142,8 @@ static bool is_up_as_another(const struct membership *m, uint32_t id, uint64_t i
         return false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (peer_is_heard(m, peer) && state_raft_id(peer->disk) == raft_leader(m->consensus.raft))
+        if (peer->id != id && peer_is_heard(m, peer) &&
+            state_raft_id(peer->disk) == raft_leader(m->consensus.raft))
             return true;
     }
     return false;
