@@ -65,6 +65,9 @@ struct lending {
     uint64_t used;                 /* by all chains of class 0, in one replica */
     bool has_borrower;             /* a chain has a higher quota than its class */
     bool lacks_shares; /* set by the caller: no equal share fits all replicas and the fullest one */
+    /* The worker that has the copy of a member that restarted, which the state does not know. */
+    uint8_t (*worker_of)(const void *context, uint32_t place, uint16_t slot);
+    const void *context;
 };
 
 /* Q3: true if the data decides what fits a worker, and not its number of equal shares. */

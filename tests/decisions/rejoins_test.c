@@ -62,6 +62,28 @@ static void without_a_sound_copy_it_is_struck_off(void **unused)
     CASE(set_chain("AC"), report->ahead_of = chain->resumed.epoch = 2, proposes(COMMAND_AHEAD, B));
 }
 
+/* A chain has borrowed memory. Each worker of B has 10 blocks, and so many are used on the one with
+ * its copy. The chain needs one more. */
+static void use_on_b(uint64_t blocks)
+{
+    struct lending *lending = &m->quotas.lending;
+    MAKE(lending->use, 1);
+    MAKE(lending->member, B + 1)[B].blocks = 10;
+    MAKE(lending->worker, TORC_WORKERS_MAX + 2)[TORC_WORKERS_MAX + 1].used = blocks;
+    lending->has_borrower = true;
+}
+
+static void that_worker_needs_memory_for_it(void **unused)
+{
+    (void)unused;
+    CASE(use_on_b(9), !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(10), holders_lack_memory(m, 0, B));
+    THEN(m->quotas.lending.member[B].blocks = 0, !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(10), set_chain("A+B/B"), !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(10), set_chain("AC"), !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(10), report->held_epoch--, !holders_lack_memory(m, 0, B));
+}
+
 static void wait_long(void)
 {
     holders_follow_state(m);
@@ -149,6 +171,7 @@ TEST_GROUP(rejoins)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_joins_before_others_on_the_worker_that_has_its_copy),
         cmocka_unit_test(without_a_sound_copy_it_is_struck_off),
+        cmocka_unit_test(that_worker_needs_memory_for_it),
         cmocka_unit_test(it_is_awaited_for_data_away_or_for_a_whole_split),
         cmocka_unit_test(the_leader_looks_only_while_something_may_follow),
         cmocka_unit_test(the_command_fits_its_limit_and_the_level),

@@ -134,9 +134,12 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     counts->running++;
     counts->receives[slot]++;
     counts->sends[source]++;
-    steps_add(steps, COMMAND_JOIN, place, slot,
-        is_former ? holders_worker(m, place, slot)
-                  : quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
+    const uint8_t worker = is_former
+                               ? holders_worker(m, place, slot)
+                               : quotas_place_join(m, place, slot, joiner_worker(m, place, slot));
+    if (is_former)
+        quotas_count_join(m, place, (struct ring_replica){slot, worker});
+    steps_add(steps, COMMAND_JOIN, place, slot, worker);
 }
 
 /* True if the member has the services of the class, a free slot, and any free memory. */

@@ -244,6 +244,8 @@ bool holders_propose(struct membership *m);
 bool holders_go_first(const struct membership *m, uint32_t place);
 /* The worker on which a former member can join now, or COPY_NO_WORKER. */
 uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot);
+/* True for a former member that cannot join, since that worker has no memory for the chain. */
+bool holders_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
 
 /* ---- copies.c ---- */
 
@@ -439,6 +441,12 @@ bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slo
 bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot);
 /* Returns the worker for a join that was admitted: `preferred`, unless its memory is short. */
 uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, uint8_t preferred);
+/* Call before joins that are decided outside a round of planning. */
+void quotas_look_again(struct membership *m);
+/* As quotas_lack_memory, for a joiner that has no choice of worker. */
+bool quotas_lack_memory_on(const struct membership *m, uint32_t place, struct ring_replica joiner);
+/* Counts the chain's data as used on the worker of such a joiner. */
+void quotas_count_join(struct membership *m, uint32_t place, struct ring_replica joiner);
 /* True if a chain has borrowed memory, so that equal shares do not tell what workers have left. */
 bool quotas_have_borrower(struct membership *m);
 /* Call once after that. True if the data on each worker leaves `blocks` for each vnode of a class

@@ -49,13 +49,16 @@ static uint32_t place_of(const struct membership *m, uint32_t partition)
 
 static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
 {
-    const struct membership *m = context;
+    struct membership *m = context;
     const uint32_t place = place_of(m, partition);
     /* A move waits for a member that lags, but a repair takes a stand-in. */
     if (m->state.chain[place].length < m->plan.round.class->replicas &&
         state_lag_bars_join(&m->state, place, slot))
         return true;
-    return copy_table_is_ahead(m, place, slot) || isolated_bars_join(m, place, slot);
+    const bool lacks_memory = holders_lack_memory(m, place, slot);
+    m->quotas.refuses_join |= lacks_memory;
+    return lacks_memory || copy_table_is_ahead(m, place, slot) ||
+           isolated_bars_join(m, place, slot);
 }
 
 static uint32_t joins_of_member(void *context, uint16_t slot)

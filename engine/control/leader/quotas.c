@@ -25,11 +25,18 @@ void quotas_create(struct membership *m, struct arena *arena, uint32_t places)
     lending->worker = ARENA_ARRAY(arena, struct lending_worker, members * TORC_WORKERS_MAX);
 }
 
+static uint8_t worker_of_copy(const void *m, uint32_t place, uint16_t slot)
+{
+    return copy_table_worker(m, place, slot, 0);
+}
+
 void quotas_begin(struct membership *m)
 {
     struct quotas *quotas = &m->quotas;
     *quotas = (struct quotas){.lending = quotas->lending};
     quotas->lending.state = &m->state;
+    quotas->lending.worker_of = worker_of_copy;
+    quotas->lending.context = m;
     for (uint32_t p = 0; p < m->state.places_max; p++)
         quotas->lending.use[p] = (struct lending_use){.holds = LENDING_UNKNOWN};
 }
@@ -260,6 +267,29 @@ bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot)
     return false;
 }
 
+void quotas_look_again(struct membership *m)
+{
+    if (lending_counts_use(&m->quotas.lending))
+        (void)look(m);
+}
+
+/* These are the joiners that quotas_begin_plan would drop again. A member that has just come up may
+ * not have reported its memory yet, and a read-only chain does not wait for that. */
+bool quotas_lack_memory_on(const struct membership *m, uint32_t place, struct ring_replica joiner)
+{
+    const struct lending *lending = &m->quotas.lending;
+    return lending_counts_use(lending) && place < m->state.class[0].partitions &&
+           lending->member[joiner.member].blocks != 0 &&
+           is_overfull(lending, joiner, quotas_blocks_of(m, place));
+}
+
+void quotas_count_join(struct membership *m, uint32_t place, struct ring_replica joiner)
+{
+    const struct lending *lending = &m->quotas.lending;
+    if (lending_counts_use(lending))
+        lending_worker(lending, joiner)->used += quotas_blocks_of(m, place);
+}
+
 uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, uint8_t preferred)
 {
     const struct lending *lending = &m->quotas.lending;
@@ -274,7 +304,7 @@ uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, u
         if (lending_worker(lending, other)->used < lending_worker(lending, best)->used)
             best = other;
     }
-    lending_worker(lending, best)->used += quotas_blocks_of(m, place);
+    quotas_count_join(m, place, best);
     return (uint8_t)best.worker;
 }
 

@@ -207,6 +207,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_STOPPING;
     if (queue->lacks_report)
         return TRANSFER_NO_REPORT;
+    if (holders_lack_memory(m, transfer->place, to))
+        return TRANSFER_NO_MEMORY;
     if (transfer->follows || chain->joined != 0 || chain->leaver != 0 ||
         leader_holds_chain(m, transfer->place))
         return TRANSFER_CHAIN_BUSY;

@@ -268,6 +268,26 @@ static void others_lend_to_a_borrower_that_joins_their_worker(void **state)
     bank_destroy(bank);
 }
 
+static uint8_t second_worker(const void *context, uint32_t place, uint16_t slot)
+{
+    (void)context, (void)place, (void)slot;
+    return 1;
+}
+
+/* The state has all such copies on worker 0, which would then seem too full for any joiner. */
+static void a_restarted_members_copy_counts_on_the_worker_that_has_it(void **state)
+{
+    (void)state;
+    struct bank *bank = bank_create(1, 1, 1);
+    bank->lending.worker_of = second_worker;
+    bank->use[0].used = SHARE;
+    bank->states.state.chain[0].restarted = 1;
+    lending_look(&bank->lending);
+    assert_int_equal(lending_worker(&bank->lending, (struct ring_replica){0, 0})->used, 0);
+    assert_int_equal(lending_worker(&bank->lending, (struct ring_replica){0, 1})->used, SHARE);
+    bank_destroy(bank);
+}
+
 static void a_loan_lasts_while_a_member_joins(void **state)
 {
     (void)state;
@@ -337,6 +357,7 @@ TEST_GROUP(cluster_lending)
         cmocka_unit_test(late_heads_never_exceed_a_workers_memory),
         cmocka_unit_test(a_chain_that_outgrew_its_lower_quota_keeps_what_it_uses),
         cmocka_unit_test(others_lend_to_a_borrower_that_joins_their_worker),
+        cmocka_unit_test(a_restarted_members_copy_counts_on_the_worker_that_has_it),
         cmocka_unit_test(a_loan_lasts_while_a_member_joins),
         cmocka_unit_test(a_higher_share_takes_no_memory_that_is_lent),
         cmocka_unit_test(an_image_keeps_own_quotas),
