@@ -231,6 +231,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_DOWN:
         state_apply_down(state, command, result);
         break;
+    case COMMAND_DOWN_SLOTS:
+        state_apply_down_slots(state, command, result);
+        break;
     case COMMAND_DRAIN:
     case COMMAND_REMOVE:
     case COMMAND_PLAN:

@@ -97,6 +97,8 @@ void state_apply_revision(
 void state_apply_add(
     struct state *state, const struct command_add *add, struct state_result *result);
 void state_apply_up(struct state *state, const struct command_up *up, struct state_result *result);
+void state_apply_down_slots(
+    struct state *state, const struct command_down_slots *down, struct state_result *result);
 void state_apply_down(
     struct state *state, const struct command_down *down, struct state_result *result);
 /* Call after a DRAIN, REMOVE or PLAN. Force ends with the drain that it was for. */

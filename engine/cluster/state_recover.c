@@ -43,8 +43,8 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
     }
     if (state->division.phase == RING_DIVISION_PREPARES) /* as with any new chain epoch */
         state->division.phase = RING_DIVISION_NONE;
-    /* When their leases have ended, the leader takes them down, or up as new (R9). Their disks
-     * never count again. */
+    /* When their leases have ended, the leader takes them down (R11). Their disks never count
+     * again. */
     for (uint16_t i = 0; i < state->slots; i++)
         if (is_lost[i])
             state->member[i].disk = 0;

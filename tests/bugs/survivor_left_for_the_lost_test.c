@@ -115,42 +115,117 @@ static void ask(struct world *world, struct wire_admin word)
     assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
 }
 
-static void a_former_member_stays_a_holder_if_min_members_falls(void **unused)
+struct pair {
+    struct world *world;
+    struct rescue *rescue;
+    struct hand hand;
+};
+
+/* A pair with one key. */
+static struct pair pair_create(uint16_t level, uint16_t min_members)
 {
-    (void)unused;
     struct world_config config = world_shipped_pair();
     config.protect = 0;
     config.partitions = 1;
-    config.class.min_members = 2;
+    config.class.min_members = min_members;
+    config.older = 1u << 2;
+    config.older_level = level;
     struct world *world = world_create(&config);
-    struct rescue *rescue = rescue_create(world, &config, OPERATOR);
+    struct pair pair = {.world = world, .rescue = rescue_create(world, &config, OPERATOR)};
     assert_true(world_serving(world, 10000 * MS));
-    struct hand hand = hand_new(world, 0);
-    assert_true(hand_open(&hand, 0, 1));
-    durable_put(&hand, 0, KEY, 1);
+    assert_int_equal(world_newest(world)->level, level);
+    pair.hand = hand_new(world, 0);
+    assert_true(hand_open(&pair.hand, 0, 1));
+    durable_put(&pair.hand, 0, KEY, 1);
+    return pair;
+}
 
-    /* Node 2 drops out, and does not join again while transfers are paused. */
+static void pause_transfers(struct world *world)
+{
     struct wire_admin pause = {.verb = WIRE_VERB_TRANSFER_LIMITS};
     const struct wire_transfer_limits limits = {.fields = WIRE_TRANSFERS_PAUSE};
     memcpy(pause.bucket, &limits, sizeof limits);
     ask(world, pause);
-    world_pause(world, 2, 2000 * MS);
-    world_run(world, 3000 * MS);
-    assert_true(state_is_former(world_state(world, 2), 0, 1));
+}
 
+static bool node_2_is_former(struct world *world, void *unused)
+{
+    (void)unused;
+    const struct state *state = world_state(world, 2);
+    return state->claimed && state_is_former(state, 0, 1) && state_full_up(state, 0) == 1;
+}
+
+static void recover_from_node_2(struct pair *pair)
+{
+    assert_true(world_run_until(pair->world, node_2_is_former, NULL, 5000 * MS));
+    world_kill(pair->world, 1);
+    world_kill(pair->world, 3);
+    world_run(pair->world, 1000 * MS);
+    const struct rescue_report report = rescue_ask(pair->rescue, 2);
+    assert_true(report.is_ready);
+    rescue_accept(pair->rescue, &report);
+    assert_true(world_run_until(pair->world, is_recovered, NULL, 5000 * MS));
+}
+
+static void node_2_serves_the_key(struct pair *pair)
+{
+    world_run(pair->world, 3000 * MS);
+    assert_int_equal(state_full_up(world_newest(pair->world), 0), 1);
+    durable_is_there(&pair->hand, 0, KEY, 1);
+    durable_put(&pair->hand, 0, KEY, 2);
+    world_destroy(pair->world);
+    rescue_destroy(pair->rescue);
+}
+
+/* Node 2 has dropped out, and does not join again while transfers are paused. */
+static void a_former_member_stays_a_holder_if_min_members_falls(void **unused)
+{
+    (void)unused;
+    struct pair pair = pair_create(LEVEL_0_6, 2);
+    pause_transfers(pair.world);
+    world_pause(pair.world, 2, 2000 * MS);
+    world_run(pair.world, 3000 * MS);
+    recover_from_node_2(&pair);
+    ask(pair.world, (struct wire_admin){.verb = WIRE_VERB_MIN_MEMBERS, .first = 1});
+    node_2_serves_the_key(&pair);
+}
+
+/* After a power failure, the chain has resumed from node 1, and is read-only only because it waits
+ * for node 2. It waits for nobody while transfers are paused. */
+static void below_level_6_it_stays_one_if_the_chain_stops_waiting_for_it(void **unused)
+{
+    (void)unused;
+    struct pair pair = pair_create(LEVEL_0_5, 1);
+    for (unsigned id = 1; id <= 3; id++)
+        restart(pair.world, id);
+    recover_from_node_2(&pair);
+    pause_transfers(pair.world);
+    node_2_serves_the_key(&pair);
+}
+
+/* Its earlier incarnation is listed beside the lost members, and cannot answer for their chains. */
+static void a_leader_that_has_restarted_without_logs_takes_the_lost_down(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.protect = 0;
+    config.class.durability = RING_DURABILITY_MEMORY;
+    struct world *world = world_create(&config);
+    struct rescue *rescue = rescue_create(world, &config, OPERATOR);
+    assert_true(world_serving(world, 10000 * MS));
     world_kill(world, 1);
-    world_kill(world, 3);
+    world_kill(world, 2);
+    restart(world, 3);
     world_run(world, 1000 * MS);
-    const struct rescue_report report = rescue_ask(rescue, 2);
+    const struct rescue_report report = rescue_ask(rescue, 3);
     assert_true(report.is_ready);
     rescue_accept(rescue, &report);
-    assert_true(world_run_until(world, is_recovered, NULL, 5000 * MS));
-    ask(world, (struct wire_admin){.verb = WIRE_VERB_MIN_MEMBERS, .first = 1});
     world_run(world, 3000 * MS);
 
-    assert_int_equal(state_full_up(world_newest(world), 0), 1);
-    durable_is_there(&hand, 0, KEY, 1);
-    durable_put(&hand, 0, KEY, 2);
+    const struct state *state = world_newest(world);
+    assert_int_equal(state_members_up(state), 1);
+    assert_int_equal(state_member(state, 3)->state, STATE_UP);
+    assert_int_equal(state_member(state, 3)->incarnation, world_incarnation(world, 3));
     world_destroy(world);
     rescue_destroy(rescue);
 }
@@ -161,6 +236,8 @@ TEST_GROUP(survivor_left_for_the_lost)
         cmocka_unit_test(a_survivor_that_stalls_keeps_its_partitions),
         cmocka_unit_test(a_survivor_that_restarts_keeps_its_partitions),
         cmocka_unit_test(a_former_member_stays_a_holder_if_min_members_falls),
+        cmocka_unit_test(below_level_6_it_stays_one_if_the_chain_stops_waiting_for_it),
+        cmocka_unit_test(a_leader_that_has_restarted_without_logs_takes_the_lost_down),
     };
     return GROUP_RUN(tests);
 }

@@ -274,13 +274,6 @@ static void a_member_that_lags_most_of_the_time_is_replaced(void **unused)
     THEN(isolate(C), is_replaced(AWAY_NS + 1, 20));
 }
 
-static void nobody_is_left_behind_while_a_lost_member_is_up(void **unused)
-{
-    (void)unused;
-    CASE(member[F].disk = 0, !lagging_leave_behind(m, C, WIRE_LAG_LINK));
-    THEN(mark_down(F), lagging_leave_behind(m, C, WIRE_LAG_LINK));
-}
-
 TEST_GROUP(accusations)
 {
     const struct CMUnitTest tests[] = {
@@ -301,7 +294,6 @@ TEST_GROUP(accusations)
         cmocka_unit_test(a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease),
         cmocka_unit_test(only_leaving_a_member_behind_cancels_a_transfer_of_the_lead),
         cmocka_unit_test(a_member_that_lags_most_of_the_time_is_replaced),
-        cmocka_unit_test(nobody_is_left_behind_while_a_lost_member_is_up),
     };
     return GROUP_RUN(tests);
 }

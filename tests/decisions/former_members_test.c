@@ -159,14 +159,6 @@ static void a_leaver_stays_if_min_members_needs_it(void **unused)
         chain->leaver == 0);
 }
 
-static void a_chain_of_lost_members_stays_read_only(void **unused)
-{
-    (void)unused;
-    CASE(class->min_members = 1, mark_down(C), member[A].disk = 0, becomes("A/C", "A/C"));
-    CASE(class->min_members = 1, mark_down(C), member[A].disk = 0, state->level = LEVEL_0_5,
-        becomes("A/C", "A"));
-}
-
 TEST_GROUP(former_members)
 {
     const struct CMUnitTest tests[] = {
@@ -181,7 +173,6 @@ TEST_GROUP(former_members)
         cmocka_unit_test(only_the_sole_survivor_of_a_forced_recovery_commits_alone),
         cmocka_unit_test(it_waits_for_a_lagging_former_member_only_below_its_floor),
         cmocka_unit_test(a_leaver_stays_if_min_members_needs_it),
-        cmocka_unit_test(a_chain_of_lost_members_stays_read_only),
     };
     return GROUP_RUN(tests);
 }

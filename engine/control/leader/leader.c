@@ -105,8 +105,8 @@ static void grant_leases(struct membership *m)
         const struct state_member *member = &m->state.member[i];
         if (m->leader.leases.holder[i].serial == 0)
             continue;
-        const bool stays = member->state == STATE_UP && reached_member(m, member) &&
-                           !isolated_is_due(m, i) && !state_was_lost(member);
+        const bool stays =
+            member->state == STATE_UP && reached_member(m, member) && !isolated_is_due(m, i);
         uint64_t up = stays ? member->incarnation : 0;
         uint64_t serial = lease_book_grant(&m->leader.leases, i, confirmed, up);
         if (serial != 0)
@@ -277,8 +277,8 @@ static bool lead_up(struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        const bool is_up = member->state == STATE_UP && !state_was_lost(member) &&
-                           member->incarnation == peer_incarnation(m, member->id);
+        const bool is_up =
+            member->state == STATE_UP && member->incarnation == peer_incarnation(m, member->id);
         if (member->state != STATE_FREE && !is_up && lead_up_one(m, i))
             return true;
     }
@@ -303,11 +303,9 @@ static bool majority_answered_later(struct membership *m, const struct state_mem
  * them. A survivor of each other chain must answer first (survivors.c). */
 static bool lead_down(struct membership *m)
 {
-    uint8_t command[COMMAND_BYTES];
-    struct command_down *down = (struct command_down *)command;
-    uint16_t slots[COMMAND_DOWN_MAX];
+    uint16_t slots[TORC_NODES_MAX];
     unsigned count = 0;
-    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_DOWN_MAX; i++) {
+    for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         if (member->state != STATE_UP || reached_member(m, member))
             continue;
@@ -315,16 +313,7 @@ static bool lead_down(struct membership *m)
             return false;
         slots[count++] = i;
     }
-    if (count == 0 || !survivors_answered(m, DEPARTURE_DOWN, slots, count))
-        return false;
-    command_start(command, COMMAND_DOWN, count);
-    for (unsigned i = 0; i < count; i++) {
-        TORC_ASSERT(lease_book_ended(&m->leader.leases, slots[i]));
-        down->member[i].id = m->state.member[slots[i]].id;
-        down->member[i].incarnation = m->state.member[slots[i]].incarnation;
-        lease_book_block(&m->leader.leases, slots[i]);
-    }
-    return consensus_propose(m, down);
+    return count != 0 && survivors_propose_down(m, slots, count);
 }
 
 /* Removes a member that is leaving, holds no replica and does not vote. It gets no packets
@@ -415,6 +404,8 @@ static void lead_propose(struct membership *m)
         /* Any event of Raft can end the leadership, also one that proposes nothing. */
         if (proposers[i](m) || !m->leader.leading)
             return;
+        if (proposers[i] == lead_down && lost_member_is_up(&m->state))
+            return; /* consensus_propose would refuse all others (R11) */
         if (proposers[i] == lead_claim && !m->state.claimed)
             break;
     }

@@ -271,6 +271,8 @@ bool survivor_answered_since(
  * none left. Else asks them; call again in the next step. */
 bool survivors_answered(
     struct membership *m, enum departure why, const uint16_t *slot, unsigned count);
+/* Proposes that these members go down, once that holds for them. Their leases must have ended. */
+bool survivors_propose_down(struct membership *m, const uint16_t *slot, unsigned count);
 
 /* ---- leave.c ---- */
 
@@ -572,6 +574,8 @@ void reached_step(struct membership *m);
 bool reached_peer(const struct membership *m, const struct peer *peer);
 /* For a member that is up: true if its incarnation has done so, and is still heard. */
 bool reached_member(struct membership *m, const struct state_member *member);
+/* R11: true if a member that a forced recovery has given up still counts as up. */
+bool lost_member_is_up(const struct state *state);
 
 /* ---- lagging.c ---- */
 

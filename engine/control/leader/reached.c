@@ -38,11 +38,24 @@ bool reached_peer(const struct membership *m, const struct peer *peer)
     return age_ns(m, peer->answered_ns) <= later_of(own_ns, peer->lease * UINT64_C(1000000));
 }
 
+bool lost_member_is_up(const struct state *state)
+{
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (state->member[i].state == STATE_UP && state_was_lost(&state->member[i]))
+            return true;
+    return false;
+}
+
 bool reached_member(struct membership *m, const struct state_member *member)
 {
     TORC_ASSERT(m->leader.leading && member->state == STATE_UP);
-    if (member->id == own_id(m)) /* with logs, an earlier incarnation goes down with the others */
-        return !logs_count(m) || member->incarnation == m->control->config.incarnation;
+    if (state_was_lost(member)) /* R9: if it runs, it goes down and comes up as a new incarnation */
+        return false;
+    /* An earlier incarnation of this node goes down with the others if their logs count, or if it
+     * cannot come up before they are down (R11). */
+    if (member->id == own_id(m))
+        return member->incarnation == m->control->config.incarnation ||
+               (!logs_count(m) && !lost_member_is_up(&m->state));
     const struct peer *peer = peer_of(m, member);
     /* A member that sends nothing at all is noticed sooner, so that a crash costs one lease. */
     if (age_ns(m, peer != NULL ? peer->heard_ns : 0) > lease_length_silence_ns(m, member))

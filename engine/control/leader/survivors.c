@@ -54,3 +54,49 @@ bool survivors_answered(
         all_answered &= chain_is_safe(m, p, goes, check->since_ns);
     return all_answered;
 }
+
+static void block_leases(struct membership *m, uint16_t slot)
+{
+    TORC_ASSERT(lease_book_ended(&m->leader.leases, slot));
+    lease_book_block(&m->leader.leases, slot);
+}
+
+static bool propose_down_slots(struct membership *m, const uint16_t *slot, unsigned count)
+{
+    struct command_down_slots down = {.head = command_head(COMMAND_DOWN_SLOTS, 0)};
+    for (unsigned i = 0; i < count; i++) {
+        slot_set_add(&down.slots, slot[i]);
+        block_leases(m, slot[i]);
+    }
+    return consensus_propose(m, &down);
+}
+
+/* If they are too many for one DOWN, the others follow in the next. Lost members go first, so that
+ * no chain is left to them (R11). */
+static bool propose_down(struct membership *m, const uint16_t *slot, unsigned count)
+{
+    uint8_t command[COMMAND_BYTES];
+    struct command_down *down = (struct command_down *)command;
+    unsigned named = 0;
+    command_start(command, COMMAND_DOWN, (unsigned)earlier(count, COMMAND_DOWN_MAX));
+    for (int lost = 1; lost >= 0; lost--) {
+        for (unsigned i = 0; i < count && named < down->head.count; i++) {
+            const struct state_member *member = &m->state.member[slot[i]];
+            if (state_was_lost(member) != lost)
+                continue;
+            down->member[named++] =
+                (struct command_lease){.id = member->id, .incarnation = member->incarnation};
+            block_leases(m, slot[i]);
+        }
+    }
+    return consensus_propose(m, down);
+}
+
+bool survivors_propose_down(struct membership *m, const uint16_t *slot, unsigned count)
+{
+    if (!survivors_answered(m, DEPARTURE_DOWN, slot, count))
+        return false;
+    return count > COMMAND_DOWN_MAX && m->state.level >= LEVEL_0_6
+               ? propose_down_slots(m, slot, count)
+               : propose_down(m, slot, count);
+}

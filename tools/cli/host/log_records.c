@@ -23,6 +23,8 @@ static const char *command_name(enum command_type type)
         return "up";
     case COMMAND_DOWN:
         return "down";
+    case COMMAND_DOWN_SLOTS:
+        return "down_slots";
     case COMMAND_DRAIN:
         return "drain";
     case COMMAND_REMOVE:
