@@ -39,6 +39,9 @@ bench_control = executable('bench-control', files('control/control.c', 'control/
   include_directories: [include, root], dependencies: [engine_dep, isal])
 test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64'], suite: 'bench',
   is_parallel: false, timeout: 60)
+# Half of these nodes are more than one DOWN can name.
+test('bench-control-outage', bench_control, args: ['--nodes', '140', '--partitions', '256', '--outage'],
+  suite: 'bench', is_parallel: false, timeout: 60)
 executable('bench-lists', files('features/lists.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: libtorc_dep)
 executable('bench-large-transactions', files('features/large_transactions.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root],

@@ -161,7 +161,7 @@ void image_make(struct cluster *cluster)
     state_form(&state, cluster);
     for (uint32_t i = 0; i < cluster->nodes; i++)
         state_member_up(&state, cluster, i);
-    apply(&state, claim, command_start(claim, COMMAND_CLAIM, COMMAND_CLAIM_SPREADS));
+    apply(&state, claim, command_start(claim, COMMAND_CLAIM, COMMAND_CLAIM_SPREADS + LEVEL_MAX));
     state_settle(&state);
     image_write(cluster, &state);
 }

@@ -3,6 +3,7 @@
  * bench-control: the control traffic of a large cluster, counted, and the leader's processor time.
  * The nodes come up with one snapshot of a cluster that is whole, elect a leader, and then: nothing
  * happens; a member dies; a member that was down returns; an operator drains a tenth by one plan.
+ * With --outage, half of the members die together instead, so that some chains wait for them.
  */
 #include "bench/control/control.h"
 
@@ -162,6 +163,24 @@ static void drain_tenth(struct cluster *cluster)
     time_text(cluster, "torc status", status_write);
 }
 
+static bool are_the_dead_down(const struct cluster *cluster)
+{
+    const struct state *state = state_of(cluster);
+    for (uint16_t slot = 0; slot < state->slots; slot++)
+        if (state->member[slot].state == STATE_UP && !cluster->node[slot].alive)
+            return false;
+    return state->claimed;
+}
+
+static void lose_half(struct cluster *cluster)
+{
+    for (uint32_t i = CONFIGURED; i < cluster->nodes; i += 2)
+        cluster->node[i].alive = false;
+    run_until(cluster, "half of them die", are_the_dead_down);
+    run_for(cluster, "the rest repair", 20 * cluster->heartbeat_ns);
+    run_for(cluster, "some chains wait", 20 * cluster->heartbeat_ns);
+}
+
 static uint64_t argument(const char *text, uint64_t min, uint64_t max)
 {
     char *end = NULL;
@@ -175,7 +194,7 @@ static void options(struct cluster *cluster, int argc, char **argv)
 {
     static const struct option known[] = {{"nodes", required_argument, NULL, 'n'},
         {"partitions", required_argument, NULL, 'p'}, {"heartbeat", required_argument, NULL, 'h'},
-        {NULL, 0, NULL, 0}};
+        {"outage", no_argument, NULL, 'o'}, {NULL, 0, NULL, 0}};
     int option;
     while ((option = getopt_long(argc, argv, "", known, NULL)) != -1) {
         if (option == 'n')
@@ -184,6 +203,8 @@ static void options(struct cluster *cluster, int argc, char **argv)
             cluster->partitions = (uint32_t)argument(optarg, 16, TORC_PARTITIONS_MAX);
         else if (option == 'h')
             cluster->heartbeat_ns = argument(optarg, 1, 1000) * MS;
+        else if (option == 'o')
+            cluster->has_outage = true;
         else
             exit(2);
     }
@@ -206,6 +227,10 @@ int main(int argc, char **argv)
     run_until(&cluster, "elects, leases", is_leased);
     run_for(&cluster, "sets the quota", 15 * cluster.heartbeat_ns);
     run_for(&cluster, "at rest", 20 * cluster.heartbeat_ns);
+    if (cluster.has_outage) {
+        lose_half(&cluster);
+        return 0;
+    }
     cluster.node[victim_of(&cluster)].alive = false;
     run_until(&cluster, "a member dies", is_down);
     run_until(&cluster, "its replicas move", is_whole);

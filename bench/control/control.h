@@ -45,6 +45,7 @@ struct node {
 
 struct cluster {
     uint32_t nodes, partitions;
+    bool has_outage;
     uint64_t heartbeat_ns, now_ns;
     struct node *node;
     uint8_t *image; /* Raft's snapshot */

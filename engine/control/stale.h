@@ -14,6 +14,7 @@
 #define CONTROL_STALE_H
 
 #include "engine/cluster/continuation.h"
+#include "engine/cluster/slot_set.h"
 #include "engine/shared/shared.h"
 #include "engine/wire/control.h"
 
@@ -31,7 +32,8 @@ struct stale_survey {
      */
     uint64_t held_begun, held_listed;
     /* The leader. */
-    uint32_t *covered; /* by slot: the member has listed all partitions below this one */
+    uint32_t *covered;          /* by slot: the member has listed all partitions below this one */
+    struct slot_set has_listed; /* members that have ever listed a copy to this node */
 };
 
 /* ---- stale_report.c: each member ---- */

@@ -253,8 +253,13 @@ static void take_page(
     uint32_t *covered = &m->stale.covered[slot];
     const uint32_t from = fact->partition, until = fact[count - 1].partition;
     const struct wire_fact *next = fact + 1;
-    for (uint32_t p = state_place_of(state, from);
-         p < state->places && state_name_of(state, p) < until; p++) {
+    /* Most members repeat an empty page with each heartbeat, and the table has nothing to remove.
+     */
+    if (next->what == WIRE_FACT_COPY)
+        slot_set_add(&m->stale.has_listed, slot);
+    const uint32_t end = slot_set_has(&m->stale.has_listed, slot) ? state->places : 0;
+    for (uint32_t p = state_place_of(state, from); p < end && state_name_of(state, p) < until;
+         p++) {
         const struct wire_fact none[] = {{.what = WIRE_FACT_COPY}, {.what = WIRE_FACT_COPY_EPOCH},
             {.what = WIRE_FACT_COPY_TIME}};
         const struct wire_fact *copy = none;
