@@ -61,10 +61,7 @@ static void look_at_chain(struct lending *lending, uint32_t place)
     const uint32_t quota = state_quota(state, place), share = state->class[0].kv_blocks;
     const bool is_first = place < state->class[0].partitions;
     for (unsigned i = 0; i < replicas_of(state, place); i++) {
-        struct ring_replica copy = replica[i];
-        if (state_restarted(state, place, (int)i))
-            copy.worker = lending->worker_of(lending->context, place, copy.member);
-        struct lending_worker *worker = lending_worker(lending, copy);
+        struct lending_worker *worker = lending_worker(lending, lending_replica(lending, place, i));
         worker->left -= quota;
         worker->spare -= is_first ? share : quota;
         worker->used += is_first ? lending_floor(&lending->use[place]) : quota;

@@ -65,7 +65,8 @@ struct lending {
     uint64_t used;                 /* by all chains of class 0, in one replica */
     bool has_borrower;             /* a chain has a higher quota than its class */
     bool lacks_shares; /* set by the caller: no equal share fits all replicas and the fullest one */
-    /* The worker that has the copy of a member that restarted, which the state does not know. */
+    /* Set by the caller. After a member's restart, the state does not know on which worker its copy
+     * of a chain is. This function tells. */
     uint8_t (*worker_of)(const void *context, uint32_t place, uint16_t slot);
     const void *context;
 };
@@ -80,6 +81,16 @@ static inline struct lending_worker *lending_worker(
     const struct lending *lending, struct ring_replica replica)
 {
     return &lending->worker[(size_t)replica.member * TORC_WORKERS_MAX + replica.worker];
+}
+
+/* The member at that position of a chain, with the worker whose memory its copy takes. */
+static inline struct ring_replica lending_replica(
+    const struct lending *lending, uint32_t place, unsigned position)
+{
+    struct ring_replica replica = state_replicas(lending->state, place)[position];
+    if (state_restarted(lending->state, place, (int)position))
+        replica.worker = lending->worker_of(lending->context, place, replica.member);
+    return replica;
 }
 
 /* The lowest quota that the chain can get. An empty one still needs a block. */

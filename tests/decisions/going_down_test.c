@@ -60,6 +60,16 @@ static void they_go_down_in_one_command_and_their_chain_keeps_them_all(void **un
         set_chain("BC"), go_down(COMMAND_DOWN_MAX), command_type(&around.proposed) == COMMAND_DOWN);
 }
 
+/* Raft's logs keep this command, and no recorded directory has enough members for it. */
+static void the_format_of_that_command_is_fixed(void **unused)
+{
+    (void)unused;
+    const uint8_t recorded[136] = {
+        60, 0, 136, 0, 0, 0, 0, 0, 0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x3f};
+    CASE(go_down(LAST));
+    assert_memory_equal(around.proposed.bytes, recorded, sizeof recorded);
+}
+
 static void below_level_6_they_go_down_in_parts_and_lost_members_first(void **unused)
 {
     (void)unused;
@@ -81,6 +91,7 @@ TEST_GROUP(going_down)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(they_go_down_in_one_command_and_their_chain_keeps_them_all),
+        cmocka_unit_test(the_format_of_that_command_is_fixed),
         cmocka_unit_test(below_level_6_they_go_down_in_parts_and_lost_members_first),
         cmocka_unit_test(a_member_that_stays_in_their_chain_has_to_answer_first),
     };

@@ -299,7 +299,7 @@ static bool has_homeless_replica(const struct membership *m)
                 state_position(state, p, slot) >= 0)
                 continue;
             others++;
-            is_homeless &= quotas_lack_memory(m, p, slot);
+            is_homeless &= quotas_lack_memory(m, p, slot) || holders_lack_memory(m, p, slot);
         }
         if (is_homeless && others > 0)
             return true;

@@ -244,7 +244,7 @@ bool holders_propose(struct membership *m);
 bool holders_go_first(const struct membership *m, uint32_t place);
 /* The worker on which a former member can join now, or COPY_NO_WORKER. */
 uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot);
-/* True for a former member that cannot join, since that worker has no memory for the chain. */
+/* True for a former member that cannot join, since the worker with its copy lacks memory. */
 bool holders_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
 
 /* ---- copies.c ---- */
@@ -271,7 +271,8 @@ bool survivor_answered_since(
  * none left. Else asks them; call again in the next step. */
 bool survivors_answered(
     struct membership *m, enum departure why, const uint16_t *slot, unsigned count);
-/* Proposes that these members go down, once that holds for them. Their leases must have ended. */
+/* Proposes that these members go down, once survivors_answered is true for them. Their leases must
+ * have ended. */
 bool survivors_propose_down(struct membership *m, const uint16_t *slot, unsigned count);
 
 /* ---- leave.c ---- */
@@ -447,7 +448,7 @@ uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, u
 void quotas_look_again(struct membership *m);
 /* As quotas_lack_memory, for a joiner that has no choice of worker. */
 bool quotas_lack_memory_on(const struct membership *m, uint32_t place, struct ring_replica joiner);
-/* Counts the chain's data as used on the worker of such a joiner. */
+/* Counts the chain's data as used on the worker of a joiner that the leader has just chosen. */
 void quotas_count_join(struct membership *m, uint32_t place, struct ring_replica joiner);
 /* True if a chain has borrowed memory, so that equal shares do not tell what workers have left. */
 bool quotas_have_borrower(struct membership *m);

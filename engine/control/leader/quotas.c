@@ -273,8 +273,8 @@ void quotas_look_again(struct membership *m)
         (void)look(m);
 }
 
-/* These are the joiners that quotas_begin_plan would drop again. A member that has just come up may
- * not have reported its memory yet, and a read-only chain does not wait for that. */
+/* This includes each joiner that quotas_begin_plan would drop again. A member that has just come up
+ * may not have reported its memory yet, and a read-only chain does not wait for that. */
 bool quotas_lack_memory_on(const struct membership *m, uint32_t place, struct ring_replica joiner)
 {
     const struct lending *lending = &m->quotas.lending;
@@ -324,13 +324,13 @@ bool quotas_admit_raise(struct membership *m, const struct ring_class *class, ui
     const struct lending *lending = &m->quotas.lending;
     bool fits = true;
     for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
-        const struct ring_replica *replica = state_replicas(state, p);
         const uint32_t quota = state_quota(state, p);
         for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++) {
-            struct lending_worker *worker = lending_worker(lending, replica[i]);
+            const struct ring_replica replica = lending_replica(lending, p, i);
+            struct lending_worker *worker = lending_worker(lending, replica);
             worker->used = worker->used - quota + blocks;
             /* Chains go on growing until they have lent their memory. */
-            fits &= worker->own == 0 || !is_overfull(lending, replica[i], worker->used / 8);
+            fits &= worker->own == 0 || !is_overfull(lending, replica, worker->used / 8);
         }
     }
     return fits;

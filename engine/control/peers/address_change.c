@@ -132,19 +132,19 @@ bool address_fits(const struct membership *m, const struct state_member *member,
            (configured != NULL && configured->is_named && address_equals(at, configured->address));
 }
 
-/* True if the member is up as another incarnation, and this node hears a leader that would know.
- * If the member itself leads, it needs this node's answer to take that incarnation down. */
-static bool is_up_as_another(const struct membership *m, uint32_t id, uint64_t incarnation)
+/* True if the sender is up as another incarnation, and this node hears a leader that would know.
+ * False if the sender is that leader, since it needs an answer to take that incarnation down. */
+static bool is_up_as_another(const struct membership *m, uint32_t id, const struct wire_view *view)
 {
     const struct state_member *member = state_member(&m->state, id);
-    if (member == NULL || member->state != STATE_UP || member->incarnation == incarnation ||
-        m->consensus.raft == NULL)
+    const bool says_it_leads = ((const struct wire_present *)view->frames)->leader == id;
+    if (member == NULL || member->state != STATE_UP ||
+        member->incarnation == view->header.sender_incarnation || m->consensus.raft == NULL)
         return false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (peer->id != id && peer_is_heard(m, peer) &&
-            state_raft_id(peer->disk) == raft_leader(m->consensus.raft))
-            return true;
+        if (peer_is_heard(m, peer) && state_raft_id(peer->disk) == raft_leader(m->consensus.raft))
+            return peer->id != id || !says_it_leads;
     }
     return false;
 }
@@ -185,7 +185,7 @@ bool address_is_proven(const struct membership *m, const struct peer *peer,
         return false; /* a signature does not cover the source */
     const bool is_elsewhere = !is_expected || !address_equals(at, from);
     if (address_is_rival(m, peer, view, from) ||
-        (is_elsewhere && is_up_as_another(m, peer->id, view->header.sender_incarnation)))
+        (is_elsewhere && is_up_as_another(m, peer->id, view)))
         return false;
     if (address_is_of_newer_leader(m, peer, present))
         return true;

@@ -232,7 +232,7 @@ static void look_at_lost(
     if (last == NULL || !runs(fate, last))
         return;
     if (state_class_of(&fate->state, place)->on_loss == RING_ON_LOSS_EMPTY &&
-        (command == COMMAND_DOWN || last->state == STATE_DOWN))
+        (command == COMMAND_DOWN || command == COMMAND_DOWN_SLOTS || last->state == STATE_DOWN))
         return;
     if (has_lost_files(fate, place, last))
         return;

@@ -22,9 +22,8 @@ static const char *command_name(enum command_type type)
     case COMMAND_UP:
         return "up";
     case COMMAND_DOWN:
-        return "down";
     case COMMAND_DOWN_SLOTS:
-        return "down_slots";
+        return "down";
     case COMMAND_DRAIN:
         return "drain";
     case COMMAND_REMOVE:
