@@ -22,8 +22,9 @@ endforeach
 test('unit-redis-peer', executable('unit-test-redis-peer', 'peer_test.c', link_whole: redis_table,
   c_args: '-D_GNU_SOURCE', dependencies: [redis_server_dep, played_engine_dep, cmocka]), suite: 'unit')
 # The door and libtorc in a simulated world.
-foreach name : ['abandon', 'open', 'order', 'trips', 'waiting', 'world']
+foreach name : ['abandon', 'messages', 'open', 'order', 'sentinel', 'trips', 'waiting', 'world']
   program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c',
+    name in ['messages', 'sentinel', 'waiting'] ? files('world_doors.c') : [],
     name == 'order' ? files('../sim/history/serial.c') : [], c_args: '-D_GNU_SOURCE',
     link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
     dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep])
