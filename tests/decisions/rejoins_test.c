@@ -67,9 +67,10 @@ static void without_a_sound_copy_it_is_struck_off(void **unused)
 static void use_on_b(uint64_t blocks)
 {
     struct lending *lending = &m->quotas.lending;
-    MAKE(lending->use, 1);
-    MAKE(lending->member, B + 1)[B].blocks = 10;
-    MAKE(lending->worker, TORC_WORKERS_MAX + 2)[TORC_WORKERS_MAX + 1].used = blocks;
+    lending->state = state;
+    MAKE(lending->use, 2);
+    MAKE(lending->member, F + 1)[B].blocks = 10;
+    MAKE(lending->worker, (size_t)TORC_WORKERS_MAX * (F + 1))[TORC_WORKERS_MAX + 1].used = blocks;
     lending->has_borrower = true;
 }
 
@@ -80,8 +81,35 @@ static void that_worker_needs_memory_for_it(void **unused)
     CASE(use_on_b(10), holders_lack_memory(m, 0, B));
     THEN(m->quotas.lending.member[B].blocks = 0, !holders_lack_memory(m, 0, B));
     CASE(use_on_b(10), set_chain("A+B/B"), !holders_lack_memory(m, 0, B));
-    CASE(use_on_b(10), set_chain("AC"), !holders_lack_memory(m, 0, B));
-    CASE(use_on_b(10), report->held_epoch--, !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(10), set_chain("AC"), state->level = LEVEL_0_3 - 1,
+        holders_worker(m, 0, B) == 1 && !holders_lack_memory(m, 0, B));
+    CASE(use_on_b(0), m->quotas.lending.use->used = 11, holders_lack_memory(m, 0, B));
+    THEN(report->held_epoch--, !holders_lack_memory(m, 0, B));
+}
+
+/* The leader A is the former member of two chains of 6 blocks, and has both copies on one worker.
+ */
+static unsigned joins_of_two(uint32_t worker_blocks)
+{
+    struct lending *lending = &m->quotas.lending;
+    use_on_b(0);
+    lending->lacks_shares = true;
+    lending->use[0].used = lending->use[1].used = 6;
+    m->config.kv_blocks = worker_blocks;
+    state->level = LEVEL_0_5;
+    set_chain("B/A");
+    add_chain("B/A");
+    report->slot = A;
+    report[state->stride] = *report;
+    return holders_propose(m) ? around.proposed.logs.head.count : 0;
+}
+
+static void joins_of_one_command_share_that_memory(void **unused)
+{
+    (void)unused;
+    CASE(joins_of_two(12) == 2);
+    CASE(joins_of_two(11) == 1);
+    CASE(joins_of_two(5) == 0);
 }
 
 static void wait_long(void)
@@ -172,6 +200,7 @@ TEST_GROUP(rejoins)
         cmocka_unit_test(it_joins_before_others_on_the_worker_that_has_its_copy),
         cmocka_unit_test(without_a_sound_copy_it_is_struck_off),
         cmocka_unit_test(that_worker_needs_memory_for_it),
+        cmocka_unit_test(joins_of_one_command_share_that_memory),
         cmocka_unit_test(it_is_awaited_for_data_away_or_for_a_whole_split),
         cmocka_unit_test(the_leader_looks_only_while_something_may_follow),
         cmocka_unit_test(the_command_fits_its_limit_and_the_level),
