@@ -24,7 +24,8 @@ static union buffer {
 static uint8_t *buffer_take(void)
 {
     union buffer *buffer = free_buffers != NULL ? free_buffers : calloc(1, sizeof *buffer);
-    lockstep_must(buffer != NULL, "out of memory");
+    if (buffer == NULL)
+        lockstep_fail("out of memory");
     free_buffers = buffer->next;
     return buffer->data;
 }
