@@ -365,7 +365,9 @@ static void members_name(struct flux *flux)
 
 struct flux *flux_create(const struct flux_config *config)
 {
-    struct flux *flux = calloc(1, sizeof *flux);
+    struct flux *flux = aligned_alloc(_Alignof(struct flux), sizeof *flux);
+    assert_non_null(flux);
+    memset(flux, 0, sizeof *flux);
     struct net_sim_faults faults = faults_of(config);
     const char *why = NULL;
     flux->prng.state = config->seed * 7919 + 1;

@@ -76,6 +76,7 @@ JOBS = {
         "tests/mutants/terms --check",
         "tests/jobs/options.py",
         "tests/jobs/tidy_test.py",
+        "tests/checks/alignment.py build-asan",
         "tools/site --build build-test",
         "tools/lint --build build-asan tidy"], (MAIN, SANITIZED)),
     "sanitize": Job("unit and cluster tests with AddressSanitizer and UBSan; seconds of fuzzing", "test", [
