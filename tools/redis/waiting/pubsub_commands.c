@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "engine/base/assert.h"
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/session/connection.h"
 #include "tools/redis/session/errors.h"
@@ -321,6 +322,7 @@ static bool is_silent_channel(const struct command *command)
 
 static void run_subscribe(struct command *command)
 {
+    TORC_ASSERT(command->words.count > 1); /* by its arity */
     struct door *door = command->connection->door;
     bool is_sound = !command->connection->is_lost;
     for (uint32_t i = 1; i < command->words.count && is_sound; i++)
