@@ -3,6 +3,7 @@
  * A member that fails while its partition is being split costs no acknowledged write (D13 to D15).
  */
 #include "tests/cluster/holders_fixture.h"
+#include "tests/harness/caller.h"
 #include "tests/harness/group.h"
 #include "tests/harness/upgrade.h"
 
@@ -183,6 +184,33 @@ static void a_split_goes_on_once_its_former_member_is_removed(void **unused)
     ends_divided(&scene, 2);
 }
 
+/* Rule O5. Scans may follow each other without a gap, so the pause of D13 must not wait for one. */
+static void a_split_does_not_wait_for_snapshot_scans(void **unused)
+{
+    (void)unused;
+    enum { KEYS = 8 }; /* more than one piece, so the snapshot stays open */
+    struct scene scene = scene_of((struct world_config){.nodes = 3, .replicas = 3, .places = 4});
+    struct world *world = scene.world;
+    (void)fill(&scene.hand, world, 0, KEYS);
+    struct caller *caller = caller_create(world, 1, 0);
+    const struct torc_scan_frozen question = {.wanted = TORC_SCAN_RECORDS};
+    const struct client_call scan = {
+        .key = &question, .key_bytes = sizeof question, .level = WIRE_READ_TAIL};
+    const uint64_t deadline_ns = world_now_ns(world) + S;
+    for (unsigned scans = 0; world_newest(world)->places == 1; scans++) {
+        assert_true(world_now_ns(world) < deadline_ns);
+        caller_begin_scan(caller, scan);
+        (void)caller_await(caller);
+        world_run(world, world->config.lease_ns / 4);
+        if (scans == 0) {
+            assert_int_not_equal(world_node(world, scene.tail)->worker[0]->side->scanned, 0);
+            assert_int_equal(divide_ask(world, 0, 2).status, TORC_STATUS_OK);
+        }
+    }
+    caller_destroy(caller);
+    ends_divided(&scene, KEYS);
+}
+
 TEST_GROUP(divide_holders)
 {
     const struct CMUnitTest tests[] = {
@@ -192,6 +220,7 @@ TEST_GROUP(divide_holders)
         cmocka_unit_test(a_member_that_crashes_while_keys_move_splits_at_the_same_entry),
         cmocka_unit_test(one_failure_among_three_stops_no_split),
         cmocka_unit_test(a_split_goes_on_once_its_former_member_is_removed),
+        cmocka_unit_test(a_split_does_not_wait_for_snapshot_scans),
     };
     return GROUP_RUN(tests);
 }

@@ -509,6 +509,8 @@ void world_want(const struct world *world, char *text, size_t bytes)
     for (uint16_t i = 0; i < state->slots && (size_t)used < bytes; i++)
         if (state->member[i].state != STATE_FREE)
             used += snprintf(text + used, bytes - (size_t)used, " %u", state_replicas_of(state, i));
+    if (state->division.goal != 0)
+        snprintf(text, bytes, "the split into %u partitions has not ended", state->division.goal);
     for (uint16_t i = 0; i < state->slots; i++)
         if (state->member[i].state == STATE_DOWN)
             snprintf(text, bytes, "member %u is down", state->member[i].id);

@@ -40,7 +40,9 @@ void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
     if (!m->leader.leading || place == RING_NO_PLACE)
         return;
     if (fact->what == WIRE_FACT_SCANNED) {
-        hold(m, place, m->config.lease_ns);
+        /* O5: a new order can wait for scans, even if they never end. A split cannot. */
+        if (place != state_dividing(state))
+            hold(m, place, m->config.lease_ns);
     } else if (state_is_paused(state, place) && fact->chain_epoch == state->chain[place].epoch &&
                state_position(state, place, state_slot(state, id)) == 0) {
         m->leader.order.ending.ready += !order_is_drained(m, place);
