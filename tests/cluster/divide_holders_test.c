@@ -184,7 +184,7 @@ static void a_split_goes_on_once_its_former_member_is_removed(void **unused)
     ends_divided(&scene, 2);
 }
 
-/* Rule O5. Scans may follow each other without a gap, so the pause of D13 must not wait for one. */
+/* Rule O5. Scans may follow each other for ever, so the pause of D13 must not wait for them. */
 static void a_split_does_not_wait_for_snapshot_scans(void **unused)
 {
     (void)unused;

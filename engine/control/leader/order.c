@@ -40,7 +40,7 @@ void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
     if (!m->leader.leading || place == RING_NO_PLACE)
         return;
     if (fact->what == WIRE_FACT_SCANNED) {
-        /* O5: a new order can wait for scans, even if they never end. A split cannot. */
+        /* O5. Scans may follow each other for ever. A new order can wait, but a split cannot. */
         if (place != state_dividing(state))
             hold(m, place, m->config.lease_ns);
     } else if (state_is_paused(state, place) && fact->chain_epoch == state->chain[place].epoch &&
