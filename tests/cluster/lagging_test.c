@@ -15,6 +15,7 @@
 #include "engine/node/internal.h"
 #include "engine/raft/internal.h"
 #include "engine/ring/image.h"
+#include "tests/harness/cuts.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/sick.h"
@@ -602,6 +603,27 @@ static void without_max_lag_it_is_replaced_after_data_away(void **unused)
     sick_end(&sick);
 }
 
+/* One neighbour lags at once, so only the link to the other one is stuck. If that link alone
+ * decided, both neighbours might be isolated, and min_members would then keep them out. */
+static void a_member_with_two_dead_links_goes_instead_of_its_neighbours(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.nodes = 4;
+    config.older = ~0u;
+    config.older_level = LEVEL_0_5;
+    for (unsigned centre = 1; centre <= config.nodes; centre++) {
+        struct sick sick = sick_begin(config, 200);
+        struct cuts cuts = {.world = sick.world, .rest_ns = 10 * LEASE_NS};
+        cuts.kind[1 + centre % 4][centre] = cuts.kind[1 + (centre + 2) % 4][centre] = CUT_DATA;
+        assert_null(cuts_last(&cuts));
+        const struct state *state = world_newest(sick.world);
+        assert_true(state_is_isolated(&state->member[state_slot(state, centre)]));
+        cuts_end(&cuts);
+        sick_end(&sick);
+    }
+}
+
 static void one_that_makes_progress_within_a_lease_stays(void **unused)
 {
     (void)unused;
@@ -803,6 +825,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_spare_node_replaces_a_member_whose_lag_lasts),
         cmocka_unit_test(a_copy_ends_beside_frequent_stalls),
         cmocka_unit_test(a_stuck_member_that_cannot_be_spared_costs_two_leases),
+        cmocka_unit_test(a_member_with_two_dead_links_goes_instead_of_its_neighbours),
         cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),
         cmocka_unit_test(only_a_lag_that_lasts_needs_an_operator),
         cmocka_unit_test(one_command_turns_it_on_after_an_upgrade),

@@ -247,6 +247,25 @@ static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused
     CASE(report_silence(B, D, 200), report_silence(B, STRANGER, 200), !is_stuck(B));
 }
 
+/* True if the last silence that the member has reported enters the view early. */
+static bool counts_early(uint16_t by)
+{
+    (void)stuck_update(m);
+    return stuck_has_link(m, by, &row[by].lasting.silent[row[by].lasting.count - 1]);
+}
+
+static void the_other_links_of_a_stuck_member_count_as_early(void **unused)
+{
+    (void)unused;
+    CASE(report_silence(B, D, 200), !counts_early(B));
+    CASE(report_silence(B, C, 200), counts_early(B) && !stuck_update(m));
+    THEN(report_silence(B, D, 200), stuck_update(m) && counts_early(B) && !is_stuck(D));
+    THEN(report_silence(E, C, 200), counts_early(E));
+    THEN(report_silence(E, D, 200), !counts_early(E));
+    THEN(report_silence(B, F, 199), !counts_early(B));
+    THEN(report_silence(B, STRANGER, 200), !counts_early(B));
+}
+
 /* The leader cancels a transfer by another one, to itself. */
 static void only_leaving_a_member_behind_cancels_a_transfer_of_the_lead(void **unused)
 {
@@ -292,6 +311,7 @@ TEST_GROUP(accusations)
         cmocka_unit_test(a_lagging_member_keeps_its_chains_until_others_can_replace_it),
         cmocka_unit_test(a_lagging_holder_displaces_no_joiner_that_keeps_up_again),
         cmocka_unit_test(a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease),
+        cmocka_unit_test(the_other_links_of_a_stuck_member_count_as_early),
         cmocka_unit_test(only_leaving_a_member_behind_cancels_a_transfer_of_the_lead),
         cmocka_unit_test(a_member_that_lags_most_of_the_time_is_replaced),
     };

@@ -597,8 +597,9 @@ bool lagging_is_replaced(const struct membership *m, uint16_t slot);
 
 /* True if the member's disk hangs, and stops a chain that could go on without it. */
 bool stuck_disk(struct membership *m, uint16_t slot);
-/* Likewise for a silence that the member reports. Returns the other end, or STATE_NO_SLOT. */
-uint16_t stuck_link(struct membership *m, uint16_t slot, const struct wire_silent *silent);
+/* True if a silence that the member reports has lasted for half a lease, and one of its ends is
+ * stuck. Call it after stuck_update. */
+bool stuck_has_link(const struct membership *m, uint16_t slot, const struct wire_silent *silent);
 /* Updates m->isolation.stuck. True if the view has to be made again. */
 bool stuck_update(struct membership *m);
 

@@ -7,6 +7,9 @@
  * So once such a fault has lasted for half a lease, it enters the leader's view (view.c). The
  * member that the choice blames gets no further lease, and is isolated when its last one has ended.
  * If it makes progress before that, it gets leases again, and has lost nothing.
+ *
+ * One silent link does not show which end is at fault, so the choice counts the silent links of
+ * both (G3). These therefore enter the view just as early, even if no chain waits for them.
  */
 #include "engine/control/leader/leader.h"
 
@@ -21,7 +24,8 @@ bool stuck_disk(struct membership *m, uint16_t slot)
            lagging_standing(m, slot)->blocks_disk_chain;
 }
 
-uint16_t stuck_link(struct membership *m, uint16_t slot, const struct wire_silent *silent)
+/* If a silence that the member reports stops a chain, returns the other end. Else STATE_NO_SLOT. */
+static uint16_t stuck_link(struct membership *m, uint16_t slot, const struct wire_silent *silent)
 {
     if (silent->for_ms < lag_stuck_ms(m) || lag_accusation(m, slot, silent->id) != WIRE_LAG_LINK)
         return STATE_NO_SLOT;
@@ -31,6 +35,25 @@ uint16_t stuck_link(struct membership *m, uint16_t slot, const struct wire_silen
     const bool blocks = slot_set_has(&lagging_standing(m, slot)->blocks, other) ||
                         slot_set_has(&lagging_standing(m, other)->blocks, slot);
     return blocks ? other : STATE_NO_SLOT;
+}
+
+bool stuck_has_link(const struct membership *m, uint16_t slot, const struct wire_silent *silent)
+{
+    const uint16_t other = state_slot(&m->state, silent->id);
+    if (silent->for_ms < lag_stuck_ms(m) || other == STATE_NO_SLOT)
+        return false;
+    return slot_set_has(&m->isolation.stuck, slot) || slot_set_has(&m->isolation.stuck, other);
+}
+
+static uint32_t count_links_of_stuck(const struct membership *m)
+{
+    uint32_t links = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct silence *report = &m->lag.row[i].lasting;
+        for (unsigned k = 0; k < report->count; k++)
+            links += stuck_has_link(m, i, &report->silent[k]);
+    }
+    return links;
 }
 
 bool stuck_update(struct membership *m)
@@ -52,8 +75,10 @@ bool stuck_update(struct membership *m)
             faults++;
         }
     }
-    const bool has_changed = faults != m->isolation.stuck_faults;
     m->isolation.stuck = stuck;
+    if (faults > 0)
+        faults += count_links_of_stuck(m);
+    const bool has_changed = faults != m->isolation.stuck_faults;
     m->isolation.stuck_faults = faults;
     return has_changed;
 }

@@ -91,7 +91,7 @@ static void add_reported_links(struct membership *m, uint16_t slot)
         return;
     for (unsigned i = 0; i < report->count; i++) {
         if (report->silent[i].for_ms < m->config.data_away_ns / 2 / 1000000 &&
-            stuck_link(m, slot, &report->silent[i]) == STATE_NO_SLOT)
+            !stuck_has_link(m, slot, &report->silent[i]))
             continue;
         const uint16_t other = state_slot(&m->state, report->silent[i].id);
         if (other == STATE_NO_SLOT || other == slot)
