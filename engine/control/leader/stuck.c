@@ -9,7 +9,8 @@
  * If it makes progress before that, it gets leases again, and has lost nothing.
  *
  * One silent link does not show which end is at fault, so the choice counts the silent links of
- * both (G3). These therefore enter the view just as early, even if no chain waits for them.
+ * both (G3). All those of a stuck member therefore enter the view as early, even if they stop no
+ * chain.
  */
 #include "engine/control/leader/leader.h"
 
