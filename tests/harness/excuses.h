@@ -43,7 +43,8 @@
     X(condition_needs_operator)                                                                    \
     X(order_kept)                                                                                  \
     X(transfer_beyond_limit)                                                                       \
-    X(waits_for_session)
+    X(waits_for_session)                                                                           \
+    X(lags_overlap)
 
 /* What the checker cannot see: a bug could hide here. */
 #define EXCUSES_UNSEEN(X)                                                                          \

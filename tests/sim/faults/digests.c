@@ -54,7 +54,8 @@ struct damage {
     uint64_t serial;   /* of the key */
     uint8_t right;     /* the first byte of its value */
     bool was_reported; /* a replica has said that it differs */
-    bool has_majority; /* no replica has been copied since all were found equal */
+    bool has_majority; /* all replicas were found equal just before, so each had a vote */
+    bool lacked_two;   /* since then, two members were out of the chain at once */
     unsigned nodes;
     uint64_t epoch; /* of the chain, when it was last searched for copies */
 };
@@ -65,6 +66,16 @@ static bool is_damaged(struct world *world, struct damage *damage, unsigned id)
     const struct replica replica = tamper_replica(world, id, damage->digests->place);
     const uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->serial) : NULL;
     return byte != NULL && *byte != damage->right;
+}
+
+static bool has_copy(struct world *world, const struct damage *damage)
+{
+    for (unsigned id = 1; id <= damage->nodes; id++) {
+        const struct replica replica = tamper_replica(world, id, damage->digests->place);
+        if (replica.set != NULL && replica.set->vnode[replica.vnode].is_copy)
+            return true;
+    }
+    return false;
 }
 
 /* A replica that was copied since the last comparison has no vote. Then the operator chooses a
@@ -79,7 +90,8 @@ static void trust_if_undecided(struct world *world, const struct damage *damage)
         &world_node(world, leader)->control->membership->digests.chain[digests->place];
     if (chain->outcome != DIGEST_UNDECIDED)
         return;
-    if (damage->has_majority && digests->wrong == 1u << digests->victim)
+    if (damage->has_majority && digests->wrong == 1u << digests->victim &&
+        !EXCUSED(lags_overlap, damage->lacked_two && has_copy(world, damage)))
         fail(digests, "this leader found no majority, after mere hiccups", digests->place, leader);
     for (unsigned i = world_ring(world)->chain_length[digests->place]; i-- > 0;) {
         const unsigned id = tamper_member(world, digests->place, i);
@@ -101,7 +113,10 @@ static bool is_any_damaged(struct world *world, struct damage *damage)
 static void follow_damage(struct world *world, struct damage *damage)
 {
     struct sim_digests *digests = damage->digests;
-    const uint64_t epoch = world_ring(world)->chain_epoch[digests->place];
+    const struct ring *ring = world_ring(world);
+    const uint64_t epoch = ring->chain_epoch[digests->place];
+    damage->lacked_two |=
+        ring->chain_length[digests->place] + 2 <= ring_class_of(ring, digests->place)->replicas;
     for (unsigned id = 1; id <= damage->nodes && epoch != damage->epoch; id++)
         if ((digests->wrong >> id & 1) == 0 &&
             EXCUSED(damage_copied, is_damaged(world, damage, id)))
