@@ -66,6 +66,7 @@
     X(restore_without_memory)                                                                      \
     X(late_change)                                                                                 \
     X(link_seeks_mtu)                                                                              \
+    X(lag_beside_fault)                                                                            \
     X(parts_dropped)
 
 #define EXCUSE_LIST(X) EXCUSES_PROMISED(X) EXCUSES_UNSEEN(X) EXCUSES_WEAK(X)

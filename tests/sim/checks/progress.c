@@ -5,6 +5,7 @@
 
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/run_internal.h"
 
 #define NEVER UINT64_MAX
@@ -29,6 +30,7 @@ struct progress_check {
     uint64_t due_ns;    /* since when progress is due; NEVER: it is not */
     uint64_t faults_ns; /* when all faults are over; NEVER: the check is suspended */
     struct fault fault; /* the last one */
+    bool is_needed;     /* below level 6: a bystander's lag has made chains depend on its node */
     uint64_t look_ns;
 };
 
@@ -163,20 +165,35 @@ bool progress_is_awaited(const struct progress_check *check)
                                             waited_ns(check, &check->probe[FRESH]) > slow_ns);
 }
 
-static uint64_t bound_ns(const struct progress_check *check, const struct probe *probe)
+/* Below level 6, a chain that has left one member behind keeps a second one that fails. */
+static bool bystander_makes_node_needed(const struct progress_check *check)
+{
+    const struct state *state = fate_state(check->run->fate);
+    if (state->level >= LEVEL_0_6 || world_now_ns(check->run->world) >= check->faults_ns)
+        return false;
+    for (const struct state_member *at = state->member; at < state->member + state->slots; at++)
+        if (state_is_lagging(at) && at->id != check->fault.node && at->id != check->fault.peer)
+            return !serves_without(check->run, check->fault.node);
+    return false;
+}
+
+static bool is_in_time(const struct progress_check *check, const struct probe *probe)
 {
     const struct plan *plan = &check->run->plan;
-    const bool awaits_isolation = check->fault.kind != FAULT_OF_NODE &&
-                                  probe->asked_ns < check->faults_ns &&
-                                  state_max_lag_ns(fate_state(check->run->fate)) == 0;
-    return BOUND_LEASES * plan_lease_ns(plan) + BACK_OFFS_NS +
-           (awaits_isolation ? ISOLATION_AWAYS * plan_data_away_ns(plan) : 0);
+    const uint64_t bound_ns = BOUND_LEASES * plan_lease_ns(plan) + BACK_OFFS_NS;
+    if (waited_ns(check, probe) <= bound_ns)
+        return true;
+    const bool may_await_isolation =
+        check->fault.kind != FAULT_OF_NODE && probe->asked_ns < check->faults_ns &&
+        waited_ns(check, probe) <= bound_ns + ISOLATION_AWAYS * plan_data_away_ns(plan);
+    return may_await_isolation && (state_max_lag_ns(fate_state(check->run->fate)) == 0 ||
+                                      EXCUSED(lag_beside_fault, check->is_needed));
 }
 
 static void judge(const struct progress_check *check, const struct probe *probe)
 {
     struct run *run = check->run;
-    if (waited_ns(check, probe) <= bound_ns(check, probe) || !run->result.passed)
+    if (is_in_time(check, probe) || !run->result.passed)
         return;
     const uint32_t place = probe_place(probe, world_ring(run->world));
     char why[200], name[STORY_NAME_BYTES];
@@ -241,6 +258,7 @@ void progress_note_fault(struct progress_check *check, struct fault fault)
         end_due(check);
     }
     check->fault = fault;
+    check->is_needed = false;
     check->faults_ns = later_of(check->faults_ns, world_now_ns(check->run->world) + fault.for_ns);
 }
 
@@ -267,6 +285,7 @@ void progress_follow(struct progress_check *check)
     if (now_ns < check->look_ns)
         return;
     check->look_ns = now_ns + LOOK_EVERY_NS;
+    check->is_needed |= check->due_ns != NEVER && bystander_makes_node_needed(check);
     const uint64_t answers = check->probe[OLD].answers + check->probe[FRESH].answers;
     HAPPENED(timed_call, check->due_ns != NEVER ? answers - check->answers : 0);
     check->answers = answers;
