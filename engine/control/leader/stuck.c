@@ -9,8 +9,8 @@
  * If it makes progress before that, it gets leases again, and has lost nothing.
  *
  * One silent link does not show which end is at fault, so the choice counts the silent links of
- * both (G3). All those of a stuck member therefore enter the view as early, even if they stop no
- * chain.
+ * both (G3). So every silent link of a stuck member enters the view after half a lease, even if it
+ * stops no chain.
  */
 #include "engine/control/leader/leader.h"
 

@@ -354,7 +354,7 @@ struct isolation {
     uint64_t bars;    /* a hash of what bars joins, so that the plan follows it; 0: nothing does */
     uint32_t going;   /* members that are chosen to leave their chains */
     struct slot_set stuck; /* members with a hung disk or a dead link that stops a chain (F13) */
-    uint32_t stuck_faults; /* such faults, plus the silences of stuck members; a change matters */
+    uint32_t stuck_faults; /* those faults, plus the silent links of stuck members */
     uint32_t widespread_looks; /* in a row, at which choice.is_widespread held */
 };
 

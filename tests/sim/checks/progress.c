@@ -30,7 +30,7 @@ struct progress_check {
     uint64_t due_ns;    /* since when progress is due; NEVER: it is not */
     uint64_t faults_ns; /* when all faults are over; NEVER: the check is suspended */
     struct fault fault; /* the last one */
-    bool is_needed;     /* below level 6: a bystander's lag has made chains depend on its node */
+    bool is_needed;     /* bystander_makes_node_needed has held during that fault */
     uint64_t look_ns;
 };
 
