@@ -48,6 +48,8 @@ struct plan_member {
     /* Only for plan_next. */
     uint32_t repair_capacity; /* the same as a stand-in, in chains that lack a replica */
     uint32_t room;            /* blocks that are free on its emptiest worker */
+    /* The transfers that run, in all classes together, have reached its limit. */
+    bool cannot_send, cannot_receive;
 };
 
 /* A chain: its full members, head first, and the joiner behind its tail. */
@@ -127,8 +129,6 @@ struct plan_limits {
     uint32_t joins;        /* joiners in the cluster at a time, those there are included */
     uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
-    /* The limit of one member, where that is above `joins_member`. NULL: all have that one. */
-    uint32_t (*joins_of)(void *context, uint16_t member);
     /* Whether the member must not join the chain. NULL: each may. */
     bool (*is_barred)(void *context, uint32_t partition, uint16_t member);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
@@ -161,6 +161,8 @@ struct plan_progress {
  *  - A member joins only a chain that has a full member to learn from, one joiner a chain.
  *  - It needs capacity, and room for the chain's blocks. If the target names no such member for a
  *    chain that lacks a replica, any other joins as a stand-in.
+ *  - A join waits while its source cannot send or its member cannot receive. It then counts against
+ *    no limit, so joins between other members go ahead.
  *  - A usable member leaves a chain only if N full members stay. So a target may stay out of reach.
  *  - A draining member also leaves if no member is to replace it, and none can. A member that is
  *    gone leaves as soon as another is not.

@@ -29,6 +29,7 @@ struct next {
     uint32_t steps_max;
     uint32_t count;
     uint32_t joining; /* joins that count against the limits, those of these steps included */
+    uint32_t waiting; /* joins that only wait until their members can send and receive */
     struct plan_progress progress;
     uint32_t *open; /* [partitions] those that may need a step */
     uint32_t open_count;
@@ -175,18 +176,10 @@ static uint16_t next_planned(struct next *next, const struct next_chain *chain)
     return RING_NO_MEMBER;
 }
 
-/* True if a member that receives, or feeds, so many joins may take one more. */
-static bool next_is_below_limit(const struct next *next, uint16_t member, uint32_t joins)
-{
-    const struct plan_limits *limits = next->limits;
-    return joins < limits->joins_member ||
-           (limits->joins_of != NULL && joins < limits->joins_of(limits->context, member));
-}
-
 static bool next_may_feed(const struct next *next, const struct next_chain *chain)
 {
     return next->joining < next->limits->joins &&
-           next_is_below_limit(next, chain->tail, next->load[chain->tail].feeding);
+           next->load[chain->tail].feeding < next->limits->joins_member;
 }
 
 /* Lets the member join. If these steps have used up its room, the next call knows what its other
@@ -209,8 +202,11 @@ static void next_start(struct next *next, const struct next_chain *chain, uint16
 
 static void next_join(struct next *next, const struct next_chain *chain, uint16_t member)
 {
-    if (next_may_feed(next, chain) &&
-        next_is_below_limit(next, member, next->load[member].receiving))
+    if (!next_may_feed(next, chain) || next->load[member].receiving >= next->limits->joins_member)
+        return;
+    if (next->in->member[chain->tail].cannot_send || next->in->member[member].cannot_receive)
+        next->waiting++;
+    else
         next_start(next, chain, member);
 }
 
@@ -348,8 +344,8 @@ static void next_measure(struct next *next, uint32_t partition)
 
 static bool next_pass_is_needed(const struct next *next)
 {
-    if (next->pass == NEXT_DRAINS) /* only if nothing else moves */
-        return next->count == 0 && next->joining == 0 && next->progress.leaves != 0;
+    if (next->pass == NEXT_DRAINS) /* only if nothing else moves, or is about to */
+        return next->count + next->joining + next->waiting == 0 && next->progress.leaves != 0;
     return next->pass == NEXT_PASSES || (next->lengths >> (next->pass - NEXT_STEPS) & 1) != 0;
 }
 

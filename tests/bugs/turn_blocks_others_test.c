@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The plan chose a temporary replica by the number of replicas alone. If the chain's data did not
- * fit that member, the join was refused, and no later chain ever changed its order.
+ * fit that member, the join was refused, and no later chain ever changed its order. In the same
+ * way, joins that a member's limit on transfers refused kept others from beginning.
  */
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/group.h"
@@ -61,6 +62,8 @@ static void a_chain_that_fits_nowhere_else_changes_its_order(void **state)
     world_destroy(world);
 }
 
+_Alignas(4096) static uint8_t scratch[1 << 20];
+
 static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
 {
     (void)unused;
@@ -75,7 +78,6 @@ static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
         .chain = (struct plan_chain[]){alone, alone}};
     const struct plan_limits limits = {.joins = 1, .joins_member = 1};
     struct plan_step step[2];
-    _Alignas(4096) static uint8_t scratch[1 << 20];
     assert_true(plan_scratch_bytes(2, 2) <= sizeof scratch);
     const struct plan_chain target[] = {both, both};
     assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 1);
@@ -83,11 +85,38 @@ static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
     assert_int_equal(step[0].partition, 1);
 }
 
+/* Members 0 and 1 each hand one partition to member 2, while transfers of other classes keep some
+ * of them busy. Member 3 could stand in, but that would copy the data twice. */
+static void a_join_between_busy_members_waits_and_holds_up_no_other(void **unused)
+{
+    (void)unused;
+    const struct plan_member draining = {.state = PLAN_DRAINING};
+    struct plan_member member[] = {draining, draining, {.state = PLAN_USABLE, .capacity = 2},
+        {.state = PLAN_USABLE, .repair_capacity = 2}};
+    struct plan_chain on[3];
+    for (uint16_t i = 0; i < 3; i++)
+        on[i] = (struct plan_chain){.length = 1, .member = {i}, .joiner = RING_NO_MEMBER};
+    const struct plan_chain target[] = {on[2], on[2]};
+    const struct plan_input in = {
+        .partitions = 2, .members = 4, .replicas = 1, .member = member, .chain = on};
+    const struct plan_limits limits = {.joins = 1, .joins_member = 1};
+    struct plan_step step[2];
+    assert_true(plan_scratch_bytes(2, 4) <= sizeof scratch);
+
+    member[0].cannot_send = true;
+    assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 1);
+    assert_int_equal(step[0].partition, 1);
+    assert_int_equal(step[0].member, 2);
+    member[2].cannot_receive = true;
+    assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 0);
+}
+
 TEST_GROUP(turn_blocks_others)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_chain_that_fits_nowhere_else_changes_its_order),
         cmocka_unit_test(a_repair_that_fits_nowhere_holds_up_no_other),
+        cmocka_unit_test(a_join_between_busy_members_waits_and_holds_up_no_other),
     };
     return GROUP_RUN(tests);
 }

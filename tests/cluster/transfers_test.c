@@ -75,11 +75,11 @@ static void limit_bandwidth(const struct scene *scene, uint64_t bandwidth)
     world_run(scene->world, 20 * MS);
 }
 
-static void add_fourth(const struct scene *scene)
+static void add_member(const struct scene *scene, uint16_t id)
 {
-    const struct torc_addr address = world_address(4, 0);
+    const struct torc_addr address = world_address(id, 0);
     const struct wire_admin word = {
-        .verb = WIRE_VERB_ADD, .id = 4, .ip = address.ip, .port = address.port, .workers = 1};
+        .verb = WIRE_VERB_ADD, .id = id, .ip = address.ip, .port = address.port, .workers = 1};
     assert_int_equal(load_admin(scene->load, &word), TORC_STATUS_OK);
     world_run(scene->world, 300 * MS);
 }
@@ -112,7 +112,7 @@ static void the_bandwidth_changes_while_replicas_are_copied(void **unused)
     (void)unused;
     const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, MIB / 4);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     assert_in_range(rate(&scene), MIB / 4 * 8 / 10, MIB / 4);
     assert_non_null(strstr(text_of(&scene, 4), "why=bandwidth"));
     limit_bandwidth(&scene, 2 * MIB);
@@ -143,7 +143,7 @@ static void limits_outlast_the_leader_and_a_pause(void **unused)
     const unsigned first = world_leader(scene.world);
     assert_int_equal(
         load_admin(scene.load, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER}), TORC_STATUS_OK);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     const unsigned leader = world_leader(scene.world);
     assert_int_not_equal(leader, first);
     assert_non_null(strstr(text_of(&scene, leader), "queue.paused "));
@@ -185,7 +185,7 @@ static void a_joiner_that_falls_behind_keeps_what_it_has(void **unused)
     const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, 2 * MIB);
     load_resume(scene.load);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     assert_true(world_run_until(scene.world, is_whole, NULL, 5000 * MS));
     assert_true(WORLD_COUNTER(scene.world, 4, joins_by_delta) >= 3);
     end(&scene);
@@ -199,7 +199,7 @@ static void a_joiner_with_a_slow_disk_catches_up(void **unused)
     disk_sim_faults(world_disk(scene.world, 4), &(struct disk_sim_faults){.delay_ns = 35 * MS});
     limit_bandwidth(&scene, 16 * MIB);
     load_resume(scene.load);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     assert_true(world_run_until(scene.world, is_whole, NULL, 10000 * MS));
     /* It gets three partitions. */
     assert_in_range(WORLD_COUNTER(scene.world, 4, joins_by_delta), 0, 4);
@@ -211,7 +211,7 @@ static void a_node_whose_disk_failed_names_itself_as_the_reason(void **unused)
     (void)unused;
     const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, MIB / 4);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     assert_null(strstr(text_of(&scene, 4), transfer_why_name(TRANSFER_NODE_SILENT)));
     consensus_fail(world_node(scene.world, 4)->control->membership, FAULT_STORAGE);
     assert_non_null(strstr(text_of(&scene, 4), transfer_why_name(TRANSFER_NODE_SILENT)));
@@ -318,6 +318,46 @@ static void a_source_at_its_limit_holds_back_no_other(void **unused)
     world_destroy(scene.world);
 }
 
+static void assert_has_reason(void *queued, const struct transfer_queued *transfer)
+{
+    assert_int_not_equal(transfer->why, TRANSFER_MOVES);
+    ++*(unsigned *)queued;
+}
+
+/* Three members are added while no transfer can end. Each member may send and receive only one, so
+ * most of the plan's first choices are refused. They must not keep the other joins from beginning.
+ */
+static void joins_between_busy_members_hold_back_no_other(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.protect = SEAL_NONE; /* for the operator's requests */
+    config.nodes = 6;
+    config.members = 3;
+    config.partitions = 64;
+    struct world *world = world_create(&config);
+    assert_true(world_run_until(world, is_whole, NULL, 10000 * MS));
+    const struct load_config one_key = {
+        .keys = 1, .value_bytes = 100, .every_ns = MS, .deadline_ns = 2000 * MS};
+    const struct scene scene = {world, load_create(world, &one_key)};
+    const struct wire_transfer_limits one_each = {.fields = WIRE_TRANSFERS_PER_NODE, .per_node = 1};
+    assert_int_equal(limit(&scene, one_each), TORC_STATUS_OK);
+    struct membership *m = world_node(world, world_leader(world))->control->membership;
+    m->config.joins = 3; /* as tight as the default is in a large cluster */
+    world_lose_if(world, is_join_ask, NULL);
+    for (uint16_t id = 4; id <= 6; id++) {
+        unsigned queued = 0;
+        add_member(&scene, id);
+        transfers_walk_queue(m, assert_has_reason, &queued);
+        assert_int_not_equal(queued, 0);
+        struct transfer_counts counts;
+        transfers_count(&m->state, &counts);
+        assert_int_equal(counts.running, id - 3);
+    }
+    load_destroy(scene.load);
+    world_destroy(world);
+}
+
 static void auto_needs_level_4(void **unused)
 {
     (void)unused;
@@ -338,7 +378,7 @@ static void a_joiner_goes_on_at_once_when_the_limit_is_lifted(void **unused)
     (void)unused;
     const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, WIRE_TRANSFERS_BANDWIDTH_MIN);
-    add_fourth(&scene);
+    add_member(&scene, 4);
     uint64_t before = sent(&scene);
     assert_true(world_run_until(scene.world, has_sent_more, &before, 200 * MS));
     limit_bandwidth(&scene, WIRE_TRANSFERS_DEFAULT);
@@ -362,6 +402,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(a_node_whose_disk_failed_names_itself_as_the_reason),
         cmocka_unit_test(with_auto_the_limit_follows_a_nodes_workers),
         cmocka_unit_test(a_source_at_its_limit_holds_back_no_other),
+        cmocka_unit_test(joins_between_busy_members_hold_back_no_other),
         cmocka_unit_test(auto_needs_level_4),
         cmocka_unit_test(a_joiner_goes_on_at_once_when_the_limit_is_lifted),
     };

@@ -116,7 +116,8 @@ bool joiners_has_copy(const struct membership *m, uint32_t place, uint16_t slot)
 /*
  * The limits on joins are checked here, for all classes together. The plan itself gets no limits
  * below the defaults: with a small one, a step that cannot be taken yet would keep all others
- * waiting.
+ * waiting. So a round may choose more joins than a member can take. The next round knows that the
+ * member has reached its limit, and chooses others.
  */
 void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
 {

@@ -736,8 +736,6 @@ struct transfer_limits {
     bool paused;
 };
 struct transfer_limits transfers_limits(const struct membership *m);
-/* Returns how many transfers the member in this slot may receive at a time, and send. */
-uint32_t transfers_limit_of(const struct membership *m, uint16_t slot);
 
 /* Tells the workers their bandwidth. Call before a ring is published. */
 void transfers_publish(struct membership *m);
@@ -763,6 +761,10 @@ static inline uint32_t transfers_active(const struct transfer_counts *counts)
  * beginning; else TRANSFER_MOVES. */
 enum transfer_why transfers_limit_reached(const struct membership *m,
     const struct transfer_counts *counts, uint16_t source, uint16_t target);
+
+/* Tells the plan which members have reached their limit, so that it chooses joins between others.
+ * Call before plan_next_begin. */
+void transfers_tell_plan(struct membership *m, const struct transfer_counts *counts);
 
 /* The leader: true if no chain changes, and its plan has no step that it can take, nor one that
  * waits for a lower quota. */

@@ -61,12 +61,6 @@ static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
            isolated_bars_join(m, place, slot);
 }
 
-static uint32_t joins_of_member(void *context, uint16_t slot)
-{
-    const struct membership *m = context;
-    return transfers_limit_of(m, slot);
-}
-
 static bool partition_is_held(void *context, uint32_t partition)
 {
     const struct membership *m = context;
@@ -135,8 +129,8 @@ static void begin_planned(struct steps *steps, const struct ring_class *class)
      * join. */
     const bool keeps = capacity_quota_will_fall(m) || set.paused;
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
-        .joins_member = m->config.joins_member,
-        .joins_of = joins_of_member,
+        .joins_member =
+            set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
         .min_members = keeps ? class->replicas : copies_minimum(m, class),
         .is_barred = member_is_barred,
         .is_held = partition_is_held,
@@ -370,6 +364,7 @@ static enum round_stage run_stage(struct membership *m, struct slice *slice)
         count_transfers(slice);
         capacity_tell_plan(m, round->class, CAPACITY_STEPS);
         look_at_memory(m, round->class);
+        transfers_tell_plan(m, &slice->counts);
         begin_planned(&slice->steps, round->class);
         return ROUND_STEPS;
     case ROUND_STEPS:

@@ -27,9 +27,10 @@ static uint32_t node_limit(const struct membership *m, uint32_t workers)
     return set != 0 ? set - 1 : m->config.joins_member;
 }
 
-uint32_t transfers_limit_of(const struct membership *m, uint16_t slot)
+/* True if a member that sends, or receives, so many transfers may not begin another. */
+static bool is_at_limit(const struct membership *m, uint16_t slot, uint32_t transfers)
 {
-    return node_limit(m, m->state.member[slot].workers);
+    return transfers >= node_limit(m, m->state.member[slot].workers);
 }
 
 static uint32_t most_workers(const struct state *state)
@@ -97,10 +98,18 @@ enum transfer_why transfers_limit_reached(const struct membership *m,
 {
     if (transfers_active(counts) >= limits_with(m, counts->most_workers).count)
         return TRANSFER_COUNT;
-    if (counts->receives[target] >= transfers_limit_of(m, target) ||
-        counts->sends[source] >= transfers_limit_of(m, source))
+    if (is_at_limit(m, target, counts->receives[target]) ||
+        is_at_limit(m, source, counts->sends[source]))
         return TRANSFER_PER_NODE;
     return TRANSFER_MOVES;
+}
+
+void transfers_tell_plan(struct membership *m, const struct transfer_counts *counts)
+{
+    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
+        m->plan.member[slot].cannot_send = is_at_limit(m, slot, counts->sends[slot]);
+        m->plan.member[slot].cannot_receive = is_at_limit(m, slot, counts->receives[slot]);
+    }
 }
 
 /* ---- transfers that run ---- */
