@@ -327,6 +327,41 @@ static void a_failover_commits_synced_entries_without_the_disk(void **unused)
     world_destroy(world);
 }
 
+static void note_commit_without_stamp(void *committed, unsigned id, unsigned worker)
+{
+    (void)worker;
+    const struct vnode_set *set = set_of(id);
+    const uint32_t vnode = set->by_place[0];
+    if (id == head && vnode != VNODE_NONE && set->disk->vnode[vnode].stamp.is_uncut)
+        *(uint64_t *)committed = set->chains.chain[vnode].committed;
+}
+
+/* The head resumes alone, with a synced entry that nobody else has. If it committed that at once,
+ * a second outage could erase the stamp, and another log might then count as the newer one. */
+static void a_resumed_chain_commits_nothing_before_its_stamp_is_synced(void **unused)
+{
+    (void)unused;
+    struct world_config config = shipped();
+    config.replicas = 2;
+    config.witness = 3;
+    config.class.min_members = 1;
+    config.trust_sync = true;
+    begin(config);
+    world_run(world, 100 * MS);
+    const uint64_t before = set_of(head)->chains.chain[set_of(head)->by_place[0]].committed;
+    world_kill(world, tail);
+    send_put(2, "v2");
+    world_run(world, 20 * MS);
+    all_fail();
+    uint64_t committed = UINT64_MAX;
+    world_watch(world, note_commit_without_stamp, &committed);
+    all_start_but(tail);
+    assert_true(resumes());
+    assert_in_range(committed, 0, before);
+    durable_is_there(&hand, 0, 2, 2);
+    world_destroy(world);
+}
+
 /* ---- cuts that are not synced ---- */
 
 static void stop_log_at_cut(void *has_cut, unsigned id, unsigned worker)
@@ -382,6 +417,7 @@ TEST_GROUP(uneven_power)
         cmocka_unit_test(both_halves_of_a_later_split_resume),
         cmocka_unit_test(stamps_outlast_snapshots_splits_and_other_workers),
         cmocka_unit_test(a_failover_commits_synced_entries_without_the_disk),
+        cmocka_unit_test(a_resumed_chain_commits_nothing_before_its_stamp_is_synced),
         cmocka_unit_test(no_chain_resumes_from_a_cut_that_is_not_synced),
         cmocka_unit_test(the_status_names_the_copy_of_a_dropped_member),
     };

@@ -18,7 +18,7 @@ void vnode_disk_follow(struct vnode_set *set, uint32_t vnode, const struct chain
     }
     state->durable = place->disk;
     if (set->ring != NULL)
-        set->disk->vnode[vnode].stamp.of_chain = set->ring->chain_stamp[state->place];
+        vnode_stamp_follow(set, vnode, place);
 }
 
 /* Records that vnodes no longer write logs. Otherwise a restart would recover outdated data. */

@@ -47,6 +47,16 @@ void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
         cold->written = number;
 }
 
+void vnode_stamp_follow(struct vnode_set *set, uint32_t vnode, const struct chain_place *place)
+{
+    struct vnode_stamp *stamp = &set->disk->vnode[vnode].stamp;
+    stamp->of_chain = set->ring->chain_stamp[set->vnode[vnode].place];
+    /* A tail commits what it has synced as soon as its chain changes. That is before
+     * vnode_stamp_agree, so a full member's log has to stop counting here. */
+    if (place->position < place->length && stamp->epoch != stamp->of_chain)
+        chain_clear_durable(&set->chains, vnode);
+}
+
 void vnode_stamp_agree(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_stamp *stamp = &set->disk->vnode[vnode].stamp;

@@ -162,6 +162,8 @@ void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
 
 /* The vnode's log was cut to `number`. Does nothing where durability is memory. */
 void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
+/* Takes the chain's stamp from the ring. Call before the vnode's chain changes. */
+void vnode_stamp_follow(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
 /* N11: the vnode is a full member, or a joiner whose log agrees with the tail's. */
 void vnode_stamp_agree(struct vnode_set *set, uint32_t vnode);
 /* N12: call before a vnode gives up entries that may have been acknowledged. */
