@@ -589,6 +589,51 @@ static void so_does_one_whose_chains_need_a_spare_node(void **unused)
     sick_end(&sick);
 }
 
+/* Another member has just stalled when this one stops getting data. Nobody can then tell which end
+ * of the silent link is at fault, and the leader leaves itself behind. */
+static void deafen_during_a_stall(struct sick *sick, unsigned *id)
+{
+    world_pause(sick->world, sick_follower(sick, *id), 150 * MS);
+    sick_run(sick, 50 * MS);
+    world_lose_if(sick->world, is_data_to, id);
+}
+
+static void assert_writes_resume(struct sick *sick, uint64_t within_ns)
+{
+    sick_run(sick, within_ns);
+    const struct state *state = world_newest(sick->world);
+    for (uint32_t p = 0; p < state->places; p++)
+        assert_false(state_is_read_only(state, p));
+    (void)sick_calls(sick);
+    sick_run(sick, LEASE_NS);
+    assert_pause(sick, 25 * MS);
+}
+
+/* As a holder, it is the first to join the read-only chains again, but it can never catch up. */
+static void a_stuck_joiner_makes_way_long_before_data_away(void **unused)
+{
+    (void)unused;
+    struct sick sick = sick_begin(world_shipped(), 200);
+    unsigned id = world_leader(sick.world);
+    deafen_during_a_stall(&sick, &id);
+    assert_writes_resume(&sick, 4 * LEASE_NS);
+    sick_end(&sick);
+}
+
+/* The remedy of docs/operating/troubleshooting.md, if the wrong end was left behind. */
+static void chains_resume_once_a_deaf_last_member_is_stopped(void **unused)
+{
+    (void)unused;
+    struct sick sick = sick_begin(world_shipped(), 200);
+    unsigned id = sick_follower(&sick, 1);
+    deafen_during_a_stall(&sick, &id);
+    sick_run(&sick, 12 * LEASE_NS);
+    sick_strike(&sick, id, SICK_CRASH, 0);
+    assert_writes_resume(&sick, 3 * LEASE_NS);
+    assert_int_equal(world_newest(sick.world)->losses.count, 0);
+    sick_end(&sick);
+}
+
 static void without_max_lag_it_is_replaced_after_data_away(void **unused)
 {
     (void)unused;
@@ -826,6 +871,8 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_copy_ends_beside_frequent_stalls),
         cmocka_unit_test(a_stuck_member_that_cannot_be_spared_costs_two_leases),
         cmocka_unit_test(a_member_with_two_dead_links_goes_instead_of_its_neighbours),
+        cmocka_unit_test(a_stuck_joiner_makes_way_long_before_data_away),
+        cmocka_unit_test(chains_resume_once_a_deaf_last_member_is_stopped),
         cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),
         cmocka_unit_test(only_a_lag_that_lasts_needs_an_operator),
         cmocka_unit_test(one_command_turns_it_on_after_an_upgrade),

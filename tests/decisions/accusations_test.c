@@ -235,7 +235,10 @@ static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused
     CASE(hang_disk(200), class->min_members = 3, mark_down(D), mark_lagging(E), isolate(F),
         !is_stuck(C));
     CASE(hang_disk(200), set_chain("C"), !is_stuck(C));
-    CASE(hang_disk(200), class->min_members = 3, set_chain("AB+C"), !is_stuck(C));
+    CASE(hang_disk(200), class->min_members = 3, set_chain("AB+C"), is_stuck(C));
+    CASE(hang_disk(200), class->min_members = 2, set_chain("A+C"), is_stuck(C));
+    CASE(hang_disk(200), class->min_members = 2, set_chain("A+C"), state->transfers.paused = 1,
+        !is_stuck(C));
     CASE(hang_disk(200), class->durability = RING_DURABILITY_MEMORY, !is_stuck(C));
     CASE(hang_disk(200), leave_c_behind(), !is_stuck(C));
     CASE(report_silence(B, C, 200), is_stuck(B) && is_stuck(C) && !is_stuck(A));
