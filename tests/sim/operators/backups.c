@@ -282,6 +282,22 @@ static void note_puts(struct backups *backups, struct torc_client *client, bool 
     }
 }
 
+/* Many worlds have tiny caches or nearly full stores, so a restore may be refused for the sake of
+ * their other keys. The operator then accepts that risk. */
+static bool restore_chosen(struct backups *backups, struct torc_client *client)
+{
+    struct backup_job *job = &backups->job;
+    if (program_restore(client, job, &backups->chosen.file))
+        return true;
+    if (strstr(job->message, "the restore does not fit") == NULL)
+        return false;
+    run_story(backups->run, "operator: the restore is forced");
+    job->options.flags |= TORC_RESTORE_FORCE;
+    const bool is_restored = program_restore(client, job, &backups->chosen.file);
+    job->options.flags &= ~(uint32_t)TORC_RESTORE_FORCE;
+    return is_restored;
+}
+
 bool backups_restore(struct backups *backups)
 {
     end_chain(backups);
@@ -298,8 +314,7 @@ bool backups_restore(struct backups *backups)
     backups->job.options.timeout_ns = PATIENCE_NS;
     struct torc_client *client = program_open(&backups->program);
     const bool is_cleared = transactions_delete_keys(run->transactions, client);
-    const bool is_restored =
-        is_cleared && program_restore(client, &backups->job, &backups->chosen.file);
+    const bool is_restored = is_cleared && restore_chosen(backups, client);
     const char *why = backups->job.message;
     if (!is_restored &&
         !EXCUSED(sessions_refused, !is_cleared || strstr(why, "no free session") != NULL) &&
