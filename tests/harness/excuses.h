@@ -14,6 +14,7 @@
     X(write_outlasts_loss)                                                                         \
     X(backup_replays_doubt)                                                                        \
     X(call_on_lost_side)                                                                           \
+    X(lost_write_returns)                                                                          \
     X(loss_below_level_3)                                                                          \
     X(refusal_undone)                                                                              \
     X(decision_lost)                                                                               \
@@ -44,6 +45,8 @@
     X(order_kept)                                                                                  \
     X(transfer_beyond_limit)                                                                       \
     X(waits_for_session)                                                                           \
+    X(bucket_without_nodes)                                                                        \
+    X(probation_needs_calm)                                                                        \
     X(lags_overlap)
 
 /* What the checker cannot see: a bug could hide here. */

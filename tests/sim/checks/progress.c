@@ -31,6 +31,7 @@ struct progress_check {
     uint64_t faults_ns; /* when all faults are over; NEVER: the check is suspended */
     struct fault fault; /* the last one */
     bool is_needed;     /* bystander_makes_node_needed has held during that fault */
+    unsigned buckets;   /* at the last look */
     uint64_t look_ns;
 };
 
@@ -101,6 +102,15 @@ static bool members_may_change(const struct run *run)
         if ((state->member[i].flags & (STATE_DRAINING | STATE_LEAVING)) != 0)
             return true;
     return run->planner != NULL;
+}
+
+/* True if an operator has drained so many nodes that a new chain cannot get min_members. */
+static bool are_too_many_drained(const struct state *state)
+{
+    unsigned left = 0;
+    for (const struct state_member *at = state->member; at < state->member + state->slots; at++)
+        left += at->state != STATE_FREE && !at->is_witness && (at->flags & STATE_DRAINING) == 0;
+    return left < state_min_members(state);
 }
 
 bool progress_depends_on(const struct progress_check *check, unsigned id)
@@ -292,6 +302,11 @@ void progress_follow(struct progress_check *check)
     if (now_ns < check->faults_ns && check->fault.kind != FAULT_OF_LINK &&
         progress_depends_on(check, check->fault.node))
         end_due(check);
+    const struct state *state = fate_state(check->run->fate);
+    if (state->buckets > check->buckets && check->due_ns != NEVER &&
+        EXCUSED(bucket_without_nodes, are_too_many_drained(state)))
+        end_due(check);
+    check->buckets = state->buckets;
     if (check->due_ns == NEVER && now_ns >= check->faults_ns && serves_without(check->run, 0))
         begin_due(check, PROBE_WRITES);
     for (unsigned i = 0; i < PROBES; i++)

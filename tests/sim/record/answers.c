@@ -224,6 +224,11 @@ static bool explain_read(const struct check *check, const struct history_op *op)
             return true;
         }
     }
+    /* A write that only lost nodes had applied is undone, until a survivor commits it after all. */
+    for (const struct replay_state *state = states.first;
+         state->entry != NULL && state->entry->returned_ns >= op->start_ns; state--)
+        if (EXCUSED(lost_write_returns, shows(op, state - 1)))
+            return true;
     if (!op->of_scan || op->value != HISTORY_NOTHING)
         return false;
     /* A scan does not wait for the entry that ends an overdue key, but leaves the key out. */

@@ -37,13 +37,6 @@ static struct entries entries_of(struct run *run, uint32_t name, const struct fa
     return entries;
 }
 
-/* A forced election may undo what was applied once the lost side had changed the ring alone. */
-static bool may_be_undone(const struct disaster *disaster, const struct record_entry *entry)
-{
-    return disaster->recoveries != 0 && wire_epoch_recoveries(entry->epoch) == 0 &&
-           entry->applied_ns >= disaster->alone_ns;
-}
-
 static bool is_newer(const struct record_entry *one, const struct record_entry *other)
 {
     return one->epoch != other->epoch ? one->epoch > other->epoch : one->sequence > other->sequence;
@@ -98,7 +91,7 @@ struct life life_of(struct run *run, uint32_t name, unsigned number)
     for (size_t i = 0; i < applied.count; i++) {
         const struct record_entry *entry = applied.entry[i];
         const bool survives =
-            !may_be_undone(disaster, entry) || (entry->nodes & disaster->survivors) != 0;
+            !record_may_be_undone(run, entry) || (entry->nodes & disaster->survivors) != 0;
         if (survives && (newest == NULL || is_newer(entry, newest)))
             newest = entry;
     }
@@ -112,7 +105,7 @@ struct life life_of(struct run *run, uint32_t name, unsigned number)
         TORC_ASSERT(entry != NULL);
         const bool is_in_log = entry->sequence <= life.last && life.entry[entry->sequence] == entry;
         const bool is_first = entry->before == NULL || entry->before->epoch < life.span.first_epoch;
-        if (!is_in_log && !EXCUSED(call_on_lost_side, may_be_undone(disaster, entry)))
+        if (!is_in_log && !EXCUSED(call_on_lost_side, record_may_be_undone(run, entry)))
             record_fail(run, "replication", entry,
                 "was applied, but its chain went on without it (rules 1, 9)");
         if (is_in_log && is_first && entry->before != kept)

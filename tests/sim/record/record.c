@@ -123,6 +123,12 @@ static bool have_same_outcome(const struct record_entry *one, const struct recor
            memcmp(one->evicted, other->evicted, one->evictions * sizeof *one->evicted) == 0;
 }
 
+bool record_may_be_undone(const struct run *run, const struct record_entry *entry)
+{
+    return run->disaster.recoveries != 0 && wire_epoch_recoveries(entry->epoch) == 0 &&
+           entry->applied_ns >= run->disaster.alone_ns;
+}
+
 void record_add(
     struct run *run, unsigned id, const struct record_entry *entry, uint64_t epoch_before)
 {
@@ -139,6 +145,8 @@ void record_add(
         known->nodes = 1u << id;
         return;
     }
+    if (record_may_be_undone(run, known) && (known->nodes & run->disaster.survivors) == 0)
+        known->returned_ns = entry->applied_ns;
     known->nodes |= 1u << id;
     if (known->digest != entry->digest || known->before != before)
         record_fail(run, "replication", entry,

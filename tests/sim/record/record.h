@@ -49,9 +49,10 @@ struct record_entry {
     uint64_t version;
     uint64_t *evicted; /* [evictions] the hashes of these keys */
 
-    uint64_t applied_ns;               /* by the first replica */
-    uint32_t nodes;                    /* bit `id` of each that has applied it */
-    bool is_crowded;                   /* its partition had more sessions than windows */
+    uint64_t applied_ns;  /* by the first replica */
+    uint64_t returned_ns; /* by the first survivor, if only lost nodes had before; else 0 */
+    uint32_t nodes;       /* bit `id` of each that has applied it */
+    bool is_crowded;      /* its partition had more sessions than windows */
     const struct record_entry *before; /* NULL for entry 1 */
     struct record_entry *rival;        /* an earlier entry of the partition with the same number */
 };
@@ -83,5 +84,8 @@ void record_add(
 /* Fails the run with a sentence that begins "entry N of chain epoch E". */
 __attribute__((format(printf, 4, 5))) void record_fail(struct run *run, const char *invariant,
     const struct record_entry *entry, const char *format, ...);
+
+/* A forced election may undo what was applied once the lost side had changed the ring alone. */
+bool record_may_be_undone(const struct run *run, const struct record_entry *entry);
 
 #endif
