@@ -154,8 +154,9 @@ static uint16_t next_stand_in(struct next *next, const struct next_chain *chain)
         next->budget--;
         if (!next_admits(next, chain, i, next->in->member[i].repair_capacity))
             continue;
-        const uint64_t cost =
-            (uint64_t)next_shares_rack(next, chain, i) << 32 | next->load[i].receiving;
+        const uint32_t joins =
+            next->in->member[i].cannot_receive ? UINT32_MAX : next->load[i].receiving;
+        const uint64_t cost = (uint64_t)next_shares_rack(next, chain, i) << 32 | joins;
         if (cost < least) {
             least = cost;
             chosen = i;
@@ -204,7 +205,9 @@ static void next_join(struct next *next, const struct next_chain *chain, uint16_
 {
     if (!next_may_feed(next, chain) || next->load[member].receiving >= next->limits->joins_member)
         return;
-    if (next->in->member[chain->tail].cannot_send || next->in->member[member].cannot_receive)
+    const bool is_busy =
+        next->in->member[chain->tail].cannot_send || next->in->member[member].cannot_receive;
+    if (is_busy && !next_is_held(next, chain->partition))
         next->waiting++;
     else
         next_start(next, chain, member);

@@ -109,6 +109,12 @@ static void a_join_between_busy_members_waits_and_holds_up_no_other(void **unuse
     assert_int_equal(step[0].member, 2);
     member[2].cannot_receive = true;
     assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 0);
+
+    /* Without a planned member, the stand-in is the one that can begin. */
+    member[2].capacity = 0;
+    member[2].repair_capacity = 2;
+    assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 1);
+    assert_int_equal(step[0].member, 3);
 }
 
 TEST_GROUP(turn_blocks_others)
