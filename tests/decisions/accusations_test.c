@@ -147,6 +147,7 @@ static void a_member_returns_when_nothing_speaks_against_it(void **unused)
     CASE(accuse(C, D), !returns());
     THEN(accuse(E, D), returns());
     CASE(accuse(C, D), take_out_of_chains(D), returns());
+    CASE(accuse_of(C, D, WIRE_LAG_DISK), returns());
     CASE(accuse_of(C, C, WIRE_LAG_FULL), take_out_of_chains(C), !returns());
 }
 
@@ -237,6 +238,7 @@ static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused
     CASE(hang_disk(200), set_chain("C"), !is_stuck(C));
     CASE(hang_disk(200), class->min_members = 3, set_chain("AB+C"), is_stuck(C));
     CASE(hang_disk(200), class->min_members = 2, set_chain("A+C"), is_stuck(C));
+    CASE(hang_disk(200), class->min_members = 2, set_chain("A+C"), split_chain(), !is_stuck(C));
     CASE(hang_disk(200), class->min_members = 2, set_chain("A+C"), state->transfers.paused = 1,
         !is_stuck(C));
     CASE(hang_disk(200), class->durability = RING_DURABILITY_MEMORY, !is_stuck(C));
