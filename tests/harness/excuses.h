@@ -47,6 +47,7 @@
     X(waits_for_session)                                                                           \
     X(bucket_without_nodes)                                                                        \
     X(probation_needs_calm)                                                                        \
+    X(slow_disk_needed)                                                                            \
     X(lags_overlap)
 
 /* What the checker cannot see: a bug could hide here. */

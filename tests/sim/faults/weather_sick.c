@@ -19,8 +19,8 @@ void weather_sick_disk(
         return;
     run_tell(run, "the disk of node %u %s for %llu us", id, more_ns == 0 ? "hangs" : "is slow",
         (unsigned long long)for_ns / 1000);
-    progress_note_fault(
-        run->progress, (struct fault){FAULT_OF_DISK, id, .for_ns = for_ns + more_ns});
+    progress_note_fault(run->progress,
+        (struct fault){FAULT_OF_DISK, id, .for_ns = for_ns + more_ns, .is_slow = more_ns != 0});
     HAPPENED(slow_disk, 1);
     sick->more_ns = more_ns;
     sick->disk = id;
