@@ -231,7 +231,8 @@ static void a_member_is_stuck_if_it_stops_a_chain_for_half_a_lease(void **unused
     CASE(hang_disk(199), !is_stuck(C));
     CASE(hang_disk(200), row[C].accused_ns = 0, !is_stuck(C));
     CASE(hang_disk(200), state->max_lag.base_us = 0, !is_stuck(C));
-    CASE(hang_disk(200), class->min_members = 3, is_stuck(C)); /* D can replace it */
+    CASE(hang_disk(200), state->transfers.paused = 1, is_stuck(C)); /* A and B are enough */
+    CASE(hang_disk(200), class->min_members = 3, is_stuck(C));      /* D can replace it */
     CASE(hang_disk(200), class->min_members = 3, state->transfers.paused = 1, !is_stuck(C));
     CASE(hang_disk(200), class->min_members = 3, mark_down(D), mark_lagging(E), isolate(F),
         !is_stuck(C));
