@@ -289,7 +289,7 @@ static bool restore_chosen(struct backups *backups, struct torc_client *client)
     struct backup_job *job = &backups->job;
     if (program_restore(client, job, &backups->chosen.file))
         return true;
-    if (strstr(job->message, "the restore does not fit") == NULL)
+    if (!EXCUSED(restore_without_memory, strstr(job->message, "the restore does not fit") != NULL))
         return false;
     run_story(backups->run, "operator: the restore is forced");
     job->options.flags |= TORC_RESTORE_FORCE;

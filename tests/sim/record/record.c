@@ -145,7 +145,9 @@ void record_add(
         known->nodes = 1u << id;
         return;
     }
-    if (record_may_be_undone(run, known) && (known->nodes & run->disaster.survivors) == 0)
+    const uint32_t survivors = run->disaster.survivors;
+    const bool is_first_survivor = (survivors >> id & 1) != 0 && (known->nodes & survivors) == 0;
+    if (is_first_survivor && record_may_be_undone(run, known))
         known->returned_ns = entry->applied_ns;
     known->nodes |= 1u << id;
     if (known->digest != entry->digest || known->before != before)
