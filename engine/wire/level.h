@@ -3,7 +3,7 @@
  * Levels. A cluster's level says which commands, frames, entries and records its members may write.
  * It only rises, and only when an operator says so. Until then a new release behaves like the old
  * one on the network and on disk, so every node can go back. Release 0.1 supports level 0, 0.2
- * level 2, 0.3 level 3, 0.4 level 4, and 0.5 level 5. All that is new in 0.6 shares LEVEL_0_6.
+ * level 2, 0.3 level 3, and so on. All that is new in 0.7 shares LEVEL_0_7.
  *
  * A release runs at every level up to LEVEL_MAX. So readers accept all formats, and writers ask:
  *
@@ -14,7 +14,7 @@
 #ifndef WIRE_LEVEL_H
 #define WIRE_LEVEL_H
 
-#define LEVEL_MAX 6u
+#define LEVEL_MAX 7u
 
 /* X(name, the level that allows it, what operators read) */
 #define LEVEL_FEATURES(X)                                                                          \
@@ -34,7 +34,8 @@
     X(0_3, 3, "the formats and safeguards of release 0.3")                                         \
     X(0_4, 4, "the formats and safeguards of release 0.4")                                         \
     X(0_5, 5, "the formats and safeguards of release 0.5")                                         \
-    X(0_6, 6, "the formats and safeguards of release 0.6")
+    X(0_6, 6, "the formats and safeguards of release 0.6")                                         \
+    X(0_7, 7, "the formats and safeguards of release 0.7")
 
 enum level_feature {
 #define LEVEL_FEATURE(name, level, text) LEVEL_##name = (level),

@@ -17,7 +17,7 @@ from pathlib import Path
 LIBRARIES = {"0.1.0": ["drivers/host/libtorc.so", "drivers/host/libtorc-node.so"]}
 LIBRARIES["0.2.0"] = [*LIBRARIES["0.1.0"], "drivers/table/libtorc-table.so"]
 LIBRARIES["0.3.0"] = [*LIBRARIES["0.2.0"], "lib/backup/libtorc-backup.so"]
-LIBRARIES["0.5.0"] = LIBRARIES["0.4.0"] = LIBRARIES["0.3.0"]
+LIBRARIES["0.6.0"] = LIBRARIES["0.5.0"] = LIBRARIES["0.4.0"] = LIBRARIES["0.3.0"]
 # Structs that may get members at their end, since no program allocates one that a library reads to its end.
 MAY_GROW = {
     "torc_command": "the engine fills it in, and services only read it",

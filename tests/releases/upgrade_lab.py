@@ -13,7 +13,7 @@ from live_lab import BUILD, PATIENCE_S, Lab, live  # noqa: E402
 __all__ = ["BUILD", "OLD", "OLD_LEVEL", "OLD_SOURCES", "PATIENCE_S", "RELEASE", "Mixed", "build_old", "live"]
 
 RELEASE = sys.argv[1]
-OLD_LEVEL = {"0.1.0": 0, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5}[RELEASE]
+OLD_LEVEL = {"0.1.0": 0, "0.2.0": 2, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5, "0.6.0": 6}[RELEASE]
 
 
 def build_old(*targets: str) -> Path:

@@ -550,7 +550,8 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         : w->older_level == 2 ? "two releases from level 2, "
         : w->older_level == 3 ? "two releases from level 3, "
         : w->older_level == 4 ? "two releases from level 4, "
-                              : "two releases from level 5, ",
+        : w->older_level == 5 ? "two releases from level 5, "
+                              : "two releases from level 6, ",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->witness != 0 ? "a witness among " : "", w->nodes,
         w->unequal ? "1 to " : "", w->workers, w->partitions, w->replicas,
