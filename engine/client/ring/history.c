@@ -10,8 +10,9 @@
  * client's. If B's ring has B and is older, it is another cluster's.
  *
  * The client changes over only if its own cluster cannot be serving: the other one answers at most
- * of its addresses, or no member answers for a while. Afterwards it never takes a ring from
- * survivors of the old cluster, unless an operator has chosen them since by a forced recovery.
+ * of its addresses, or no member answers for a while. The client's ring may be too old to show
+ * that, so it asks its seeds as well (survey.c). Afterwards it never takes a ring from survivors of
+ * the old cluster, unless an operator has chosen them since by a forced recovery.
  */
 #include <string.h>
 
@@ -21,7 +22,7 @@
 #define MOVED_NS   500000000u /* for a member to report that most others have new addresses */
 #define GAP_MAX_NS 250000000u /* that counts of a gap: a program may not have run its client */
 
-static bool has_incarnation(const struct ring *ring, uint64_t incarnation)
+bool client_ring_has_process(const struct ring *ring, uint64_t incarnation)
 {
     for (uint32_t i = 0; incarnation != 0 && i < ring->members; i++)
         if (ring->member[i].incarnation == incarnation)
@@ -42,7 +43,7 @@ static uint64_t incarnation_at(const struct ring *ring, struct torc_addr address
 bool client_rings_are_disjoint(const struct ring *a, const struct ring *b)
 {
     for (uint32_t i = 0; i < a->members; i++)
-        if (has_incarnation(b, a->member[i].incarnation))
+        if (client_ring_has_process(b, a->member[i].incarnation))
             return false;
     return true;
 }
@@ -127,7 +128,7 @@ static bool own_is_gone(struct client_core *core, const struct ring *ring)
            history->silence_ns >= SILENCE_NS;
 }
 
-static void leave(struct client_core *core)
+void client_history_leave(struct client_core *core)
 {
     struct client_history *history = &core->history;
     history->recoveries = wire_epoch_recoveries(core->ring->epoch);
@@ -143,7 +144,7 @@ static bool is_other_cluster(const struct client_core *core, const struct ring *
 {
     if (ring->epoch >= core->ring->epoch)
         return is_other_generation(core->ring, ring);
-    return client_history_replaced(core) && has_incarnation(ring, core->history.answerer) &&
+    return client_history_replaced(core) && client_ring_has_process(ring, core->history.answerer) &&
            client_rings_are_disjoint(core->ring, ring);
 }
 
@@ -151,25 +152,20 @@ static bool is_other_cluster(const struct client_core *core, const struct ring *
 static bool is_former(const struct client_history *history, const struct ring *ring)
 {
     for (uint32_t i = 0; i < history->formers; i++)
-        if (has_incarnation(ring, history->former[i]))
+        if (client_ring_has_process(ring, history->former[i]))
             return true;
     return false;
 }
 
-bool client_history_accepts(struct client_core *core, const struct ring *ring)
+enum client_kinship client_history_judge(struct client_core *core, const struct ring *ring)
 {
     if (ring->cluster != core->ring->cluster)
-        return false;
+        return CLIENT_RING_UNWANTED;
     if (is_former(&core->history, ring)) {
-        if (wire_epoch_recoveries(ring->epoch) <= core->history.recoveries)
-            return false;
-        leave(core);
-        return true;
+        const bool was_chosen = wire_epoch_recoveries(ring->epoch) > core->history.recoveries;
+        return was_chosen ? CLIENT_RING_OF_SUCCESSOR : CLIENT_RING_UNWANTED;
     }
-    if (!is_other_cluster(core, ring))
-        return ring->epoch >= core->ring->epoch;
-    if (!own_is_gone(core, ring))
-        return false;
-    leave(core);
-    return true;
+    if (is_other_cluster(core, ring))
+        return own_is_gone(core, ring) ? CLIENT_RING_OF_SUCCESSOR : CLIENT_RING_UNWANTED;
+    return ring->epoch >= core->ring->epoch ? CLIENT_RING_OWN : CLIENT_RING_UNWANTED;
 }

@@ -65,17 +65,16 @@ static struct ring *read_delta(struct client_core *core)
         core->ring_memory[1 - core->ring_used], core->ring_capacity);
 }
 
-static bool accepts(struct client_core *core, const struct ring *ring)
+static enum client_kinship judge(struct client_core *core, const struct ring *ring)
 {
     if (!fits(core, ring)) {
         client_ring_too_large(core);
-        return false;
+        return CLIENT_RING_UNWANTED;
     }
-    if (core->ring != NULL && !client_history_accepts(core, ring)) {
-        core->counters.ring_old++;
-        return false;
-    }
-    return true;
+    const enum client_kinship kinship =
+        core->ring != NULL ? client_history_judge(core, ring) : CLIENT_RING_OWN;
+    core->counters.ring_old += kinship == CLIENT_RING_UNWANTED;
+    return kinship;
 }
 
 /* True if the sessions of the old ring do not exist in the new one. */
@@ -335,40 +334,55 @@ void client_ring_resume(struct client_core *core, struct ring *ring)
     use_ring(core, ring, NULL);
 }
 
+/* Another node may have a better ring. */
+static void pass_over(struct client_core *core)
+{
+    if (core->ring == NULL)
+        core->seed_next++;
+    else
+        core->ring_polls++; /* client_draw_member goes on by itself */
+    core->ring_wanted = true;
+}
+
+/* Reads what was fetched, and begins the survey of that ring. False: it is of no use. */
+static bool consider(struct client_core *core)
+{
+    const struct client_fetch *fetch = &core->ring_fetch;
+    if (core->ring != NULL && fetch->total == core->ring_image &&
+        wire_crc(WIRE_CRC_START, fetch->buffer, fetch->total) == core->ring_crc)
+        return false;
+    const bool is_delta = fetched_delta(core) != NULL;
+    struct ring *ring = is_delta ? read_delta(core) : read_image(core);
+    if (ring == NULL && is_delta) {
+        client_ring_refetch(core);
+        return false;
+    }
+    const enum client_kinship kinship = ring != NULL ? judge(core, ring) : CLIENT_RING_UNWANTED;
+    if (kinship == CLIENT_RING_UNWANTED) {
+        pass_over(core);
+        return false;
+    }
+    client_survey_begin(core, ring, kinship);
+    return true;
+}
+
 void client_ring_adopt(struct client_core *core)
 {
     core->ring_whole = false;
-    const uint32_t bytes = core->ring_fetch.total;
-    const uint32_t crc = wire_crc(WIRE_CRC_START, core->ring_fetch.buffer, bytes);
-    if (core->ring != NULL && bytes == core->ring_image && crc == core->ring_crc)
+    if (core->survey.ring == NULL && !consider(core))
         return;
-    const uint64_t followed = core->counters.clusters_followed;
-    const struct ring_delta_head *delta = fetched_delta(core);
-    struct ring *ring = delta != NULL ? read_delta(core) : read_image(core);
-    if (ring == NULL && delta != NULL) {
-        client_ring_refetch(core);
+    struct ring *ring = core->survey.ring;
+    const enum client_survey_result result = client_survey_step(core);
+    core->ring_whole = result == CLIENT_SURVEY_WAITS;
+    if (result == CLIENT_SURVEY_REFUSES)
+        pass_over(core);
+    if (result != CLIENT_SURVEY_ACCEPTS)
         return;
-    }
-    if (ring != NULL && !accepts(core, ring))
-        ring = NULL;
-    if (ring != NULL && core->ring == NULL) {
-        const enum client_survey_result result = client_survey_step(core, ring);
-        core->ring_whole = result == CLIENT_SURVEY_WAITS;
-        if (core->ring_whole)
-            return;
-        ring = result == CLIENT_SURVEY_ACCEPTS ? ring : NULL;
-    }
-    if (ring == NULL) { /* another node may have a better one */
-        if (core->ring == NULL)
-            core->seed_next++;
-        else
-            core->ring_polls++; /* client_draw_member goes on by itself */
-        core->ring_wanted = true;
-        return;
-    }
+    const bool changes_over = core->survey.kinship == CLIENT_RING_OF_SUCCESSOR;
+    if (changes_over)
+        client_history_leave(core);
     const struct ring *former = core->ring;
-    const bool sessions_end = former == NULL || core->counters.clusters_followed != followed ||
-                              is_another_life(former, ring);
+    const bool sessions_end = former == NULL || changes_over || is_another_life(former, ring);
     client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
     client_buckets_follow(core, ring, former != NULL && client_rings_are_disjoint(former, ring));
     if (former != NULL)
@@ -378,8 +392,9 @@ void client_ring_adopt(struct client_core *core)
     else
         client_places_follow(core, ring);
     use_ring(core, ring, sessions_end ? NULL : former);
-    core->ring_image = bytes;
-    core->ring_crc = crc;
+    const struct ring_delta_head *delta = fetched_delta(core);
+    core->ring_image = core->ring_fetch.total;
+    core->ring_crc = wire_crc(WIRE_CRC_START, core->ring_fetch.buffer, core->ring_fetch.total);
     core->ring_head_crc = ((const struct ring_image_head *)core->ring_fetch.buffer)->crc;
     core->ring_digest = delta != NULL ? delta->digest : ring_digest(ring);
     core->mtu.narrow = false;

@@ -425,6 +425,90 @@ static void dead_seeds_cost_a_new_client_little(void **unused)
     assert_int_equal(ms_until_ring(1, 11), 100);
 }
 
+/* ---- a first node that serves by itself (rule 15c) ---- */
+
+#define GROWN_EPOCH 140u
+
+struct stray {
+    uint64_t epoch;
+    uint32_t generation; /* the cluster's is 5 */
+    bool lists_others;   /* as members that are down */
+};
+
+/* The context describes the ring of the first node. The others answer as the grown cluster. */
+static bool answer_beside_a_stray(struct fake *fake, struct fake_packet *packet)
+{
+    const struct stray *stray = fake->context;
+    const bool is_first = packet->address.port == fake->member[0].address.port;
+    if (((const struct wire_packet *)packet->data)->type != WIRE_INFO)
+        return false;
+    for (uint32_t i = 1; i < FAKE_MEMBERS; i++)
+        fake->member[i].state = is_first && stray->lists_others ? RING_MEMBER_DOWN : RING_MEMBER_OK;
+    serve(fake, is_first ? stray->epoch : GROWN_EPOCH, is_first ? NEW : OLD,
+        is_first && !stray->lists_others ? 1 : 7);
+    serve_generation(fake, is_first ? stray->generation : 5);
+    return false;
+}
+
+/* Lets the client poll, and checks that the stray's ring is never the one in use. */
+static void expect_grown_cluster(struct fake *fake, struct stray stray)
+{
+    fake->harm = answer_beside_a_stray;
+    fake->context = &stray;
+    for (unsigned ms = 0; ms < 300; ms++) {
+        client_core_look(fake->core);
+        fake_run(fake, MS, MS);
+        const struct ring *ring = client_core_ring(fake->core);
+        assert_true(ring == NULL || ring->member[0].incarnation == OLD);
+    }
+    assert_int_equal(client_core_ring(fake->core)->epoch, GROWN_EPOCH);
+    assert_int_equal(client_core_counters(fake->core)->clusters_followed, 0);
+    fake_free(fake);
+}
+
+static void a_new_client_passes_over_an_old_copy(void **unused)
+{
+    (void)unused;
+    for (unsigned is_pair = 0; is_pair < 2; is_pair++) {
+        struct fake *fake = fake_new();
+        fake_start(fake);
+        expect_grown_cluster(fake, (struct stray){3, 5, is_pair});
+    }
+}
+
+/* Returns a client whose ring is of the time when only the first node ran. */
+static struct fake *idle_since_the_first_node(void)
+{
+    struct fake *fake = fake_new();
+    serve(fake, OLD_EPOCH, OLD, 1);
+    serve_generation(fake, 5);
+    fake_start(fake);
+    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH);
+    return fake;
+}
+
+static void an_idle_client_asks_its_seeds_before_it_follows_the_first_node(void **unused)
+{
+    (void)unused;
+    static const struct stray strays[] = {
+        {2, 6, false}, {200, 6, false}, {2, 5, false}, {OLD_EPOCH + 1, 5, false}};
+    for (size_t i = 0; i < sizeof strays / sizeof *strays; i++)
+        expect_grown_cluster(idle_since_the_first_node(), strays[i]);
+}
+
+static void dead_seeds_do_not_keep_a_client_from_a_lone_node(void **unused)
+{
+    (void)unused;
+    struct fake *fake = idle_since_the_first_node();
+    serve(fake, OLD_EPOCH + 1, OLD + 100, 1); /* it has restarted */
+    serve_generation(fake, 5);
+    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH + 1);
+    serve(fake, 2, NEW, 1); /* it has lost its disk */
+    serve_generation(fake, 6);
+    assert_int_equal(epoch_after(fake, 200 * MS), 2);
+    fake_free(fake);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -443,6 +527,9 @@ TEST_GROUP(client_history)
         cmocka_unit_test(a_stray_seed_does_not_hide_the_members),
         cmocka_unit_test(a_new_client_passes_over_a_second_cluster),
         cmocka_unit_test(dead_seeds_cost_a_new_client_little),
+        cmocka_unit_test(a_new_client_passes_over_an_old_copy),
+        cmocka_unit_test(an_idle_client_asks_its_seeds_before_it_follows_the_first_node),
+        cmocka_unit_test(dead_seeds_do_not_keep_a_client_from_a_lone_node),
         cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
         cmocka_unit_test_setup_teardown(
             no_list_has_the_bucket_ids_of_the_old_cluster, setup, teardown),
