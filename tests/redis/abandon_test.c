@@ -75,6 +75,7 @@ struct visit {
     struct user *user;             /* NULL: the client has left */
     uint32_t first, answered, end; /* calls */
     uint64_t leave_ns;
+    bool has_dropped; /* a call, so the writes behind it need no reason of their own */
 };
 
 struct user {
@@ -231,8 +232,28 @@ static const char *take_elements(const char *reply)
     return at;
 }
 
-static void conclude(struct call *call, const char *reply, size_t bytes)
+static bool uses_log(const struct call *call, uint32_t log)
 {
+    const enum effect effect = call->form->effect;
+    return ((effect == WRITES_ONE || effect == WRITES_TWO || effect == READS) &&
+               call->log[0] == log) ||
+           (effect == WRITES_TWO && call->log[1] == log);
+}
+
+/* True if a call that was sent after the close, and until now, has a log in common with this one.
+ */
+static bool has_later_user(const struct call *call)
+{
+    for (uint32_t i = call->first_later; i < sim.calls; i++)
+        for (uint32_t log = 0; log < LOGS; log++)
+            if (uses_log(call, log) && uses_log(&sim.call[i], log))
+                return true;
+    return false;
+}
+
+static void conclude(struct visit *visit, const char *reply, size_t bytes)
+{
+    struct call *call = &sim.call[visit->answered++];
     const bool is_dropped = memmem(reply, bytes, "was dropped", strlen("was dropped")) != NULL;
     if (*reply == '-')
         call->outcome = reply[1] == 'U' ? UNKNOWN : REFUSED;
@@ -242,6 +263,11 @@ static void conclude(struct call *call, const char *reply, size_t bytes)
         call->length = (uint32_t)strtoul(reply + 1, NULL, 10);
     if (is_dropped && (call->must_run || call->first_later == NEVER))
         fail_msg("P12: call %td is dropped, but its client has not given up", call - sim.call);
+    const bool writes_log = call->form->effect == WRITES_ONE || call->form->effect == WRITES_TWO;
+    const bool is_in_order = sim.door.settings->order == DOOR_ORDER_CONNECTION;
+    if (is_dropped && writes_log && is_in_order && !visit->has_dropped && !has_later_user(call))
+        fail_msg("P11: call %td is dropped, but no later one uses its keys", call - sim.call);
+    visit->has_dropped |= is_dropped;
     sim.dropped += is_dropped;
 }
 
@@ -253,7 +279,7 @@ static void hear(struct visit *visit)
         const size_t bytes = (size_t)(take_elements(reply) - reply);
         assert_true(visit->answered < visit->end);
         if (--sim.call[visit->answered].replies == 0)
-            conclude(&sim.call[visit->answered++], reply, bytes);
+            conclude(visit, reply, bytes);
         connection_taken(connection, bytes);
     }
     if (visit->user != NULL && visit->answered == visit->end) {

@@ -6,7 +6,8 @@
 #include "tests/redis/table.h"
 #include "tools/redis/session/errors.h"
 
-#define DROPPED "-" ERROR_ABANDONED "\r\n"
+#define DROPPED   "-" ERROR_ABANDONED "\r\n"
+#define KEYS_MANY 100000u /* more than the proxy records with the memory that it has here */
 
 enum closing { AT_ONCE, AFTER_WAITING };
 
@@ -162,20 +163,79 @@ static void an_undeclared_key_is_checked_at_the_commit(void **state)
     assert_true(was_told(gone, DROPPED));
 }
 
-static void a_stamp_still_counts_when_it_is_evicted(void **state)
+/* A later command, which is still under way, uses so many keys that no test writes. */
+static void use_other_keys(uint32_t count)
+{
+    say(table, "GET other\n");
+    for (uint32_t i = 0; i < count; i++) {
+        const struct torc_action put = {.verb = TORC_DO_PUT, .key = {&i, sizeof i}};
+        assert_int_equal(fence_check(table->connection->first, &put, 1, false), FENCE_OPEN);
+    }
+}
+
+static void a_used_key_is_not_forgotten_among_others(void **state)
 {
     (void)state;
     const struct connection *gone = send_and_close("GET a\nINCR k\n", 0, AFTER_WAITING);
+    const struct connection *script =
+        send_and_close("GET a\nEVAL \"redis.call('incr', 'hidden')\" 0\n", 0, AFTER_WAITING);
     const struct connection *loader = send_and_close("GET a\nINCR n\n", 0, AT_ONCE);
-    say(table, "GET k\n");
-    send_and_close("GET a\n", 0, AT_ONCE);
-    say(table, "PING\n");
-    for (uint32_t i = 0; i < 200000; i++) {
-        const struct torc_action get = {.verb = TORC_DO_GET, .key = {&i, sizeof i}};
-        assert_int_equal(fence_check(table->connection->first, &get, 1, false), FENCE_OPEN);
-    }
+    say(table, "MGET k hidden\n");
+    use_other_keys(KEYS_MANY);
+    assert_true(table->door.budget.used < table->door.budget.max / 8);
     settle(table);
-    assert_true(was_told(gone, DROPPED) && was_told(loader, ":1\r\n"));
+    assert_true(was_told(gone, DROPPED) && was_told(script, DROPPED) && was_told(loader, ":1\r\n"));
+}
+
+static void no_number_of_other_keys_drops_a_write(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; writes[i] != NULL; i++) {
+        const struct connection *gone =
+            send_and_close(repeated("GET a\n", 1 + i % 3 * 1000, writes[i]), 0, AFTER_WAITING);
+        use_other_keys(KEYS_MANY);
+        settle(table);
+        assert_false(was_told(gone, DROPPED));
+        check(table, "GETSET k 1\n", "$1\r\n2\r\n");
+    }
+}
+
+static void other_keys_take_no_memory_unless_a_script_waits(void **state)
+{
+    (void)state;
+    send_and_close("GET a\nINCR k\n", 0, AFTER_WAITING);
+    const size_t before = table->door.budget.used;
+    use_other_keys(KEYS_MANY);
+    assert_true(table->door.budget.used < before + 2 * INPUT_BYTES);
+}
+
+static void other_keys_drop_no_write_whose_keys_are_hard_to_foresee(void **state)
+{
+    (void)state;
+    static const char *const requests[] = {"GET a\nEVAL \"redis.call('incr', 'k')\" 0\n",
+        "GET a\nCOPY k copy DB 1\n", "GET a\nSELECT 9\nSET k 2\n",
+        "SELECT 1\nGET a\nRESET\nSET k 2\n", "GET a\nMULTI\nSELECT 1\nDISCARD\nSET k 2\n",
+        "GET a\nAUTH shop torc-1\nSET k 2\n", "WATCH w\nGET a\nMULTI\nSET k 2\nEXEC\n"};
+    played_secret("torc-1");
+    for (unsigned i = 0; i < 2 * sizeof requests / sizeof *requests; i++) {
+        const struct connection *gone = send_and_close(requests[i / 2], i % 2, AFTER_WAITING);
+        use_other_keys(i < 2 ? 50000 : 10);
+        settle(table);
+        if (was_told(gone, "\n-"))
+            fail_msg("%sgets %.*s", requests[i / 2], (int)gone->out.used, gone->out.bytes);
+        untouch(table);
+        connection_close((struct connection *)gone);
+    }
+}
+
+static void the_writes_before_a_dropped_one_in_its_batch_run(void **state)
+{
+    (void)state;
+    const struct connection *gone = send_and_close(
+        "WATCH w\nSET a 1\nSET b 1\nSET c 1\nSET k 2\nSET flag 1\n", 0, AFTER_WAITING);
+    check(table, "GET k\n", "$1\r\n1\r\n");
+    assert_true(was_told(gone, "+OK\r\n" DROPPED DROPPED));
+    check(table, "EXISTS a b c\nEXISTS flag\n", ":3\r\n:0\r\n");
 }
 
 static void a_client_that_does_not_read_blocks_no_key_for_long(void **state)
@@ -252,6 +312,23 @@ static void nothing_is_popped_for_a_client_that_has_given_up(void **state)
     check(table, "LLEN q\n", ":1\r\n");
 }
 
+static void a_dropped_pop_takes_no_write_with_it(void **state)
+{
+    (void)state;
+    send_and_close("WATCH w\nSET a 1\nSET b 1\nGETDEL k\nSET c 1\n", 0, AFTER_WAITING);
+    settle(table);
+    check(table, "EXISTS a b k c\n", ":4\r\n");
+}
+
+static void a_command_that_stores_what_it_is_given_is_no_pop(void **state)
+{
+    (void)state;
+    const struct connection *gone = send_and_close(
+        "WATCH w\nGETSET k 2\nSET k 3 GET\nRPUSH q x\nLMOVE q r LEFT LEFT\n", 0, AFTER_WAITING);
+    settle(table);
+    assert_true(was_told(gone, "+OK\r\n$1\r\n1\r\n$1\r\n2\r\n:1\r\n$1\r\nx\r\n"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
 
 int main(void)
@@ -264,13 +341,19 @@ int main(void)
         TEST(the_writes_behind_a_dropped_one_are_dropped_too),
         TEST(a_write_does_not_see_a_later_value),
         TEST(an_undeclared_key_is_checked_at_the_commit),
-        TEST(a_stamp_still_counts_when_it_is_evicted),
+        TEST(a_used_key_is_not_forgotten_among_others),
+        TEST(no_number_of_other_keys_drops_a_write),
+        TEST(other_keys_take_no_memory_unless_a_script_waits),
+        TEST(other_keys_drop_no_write_whose_keys_are_hard_to_foresee),
+        TEST(the_writes_before_a_dropped_one_in_its_batch_run),
         TEST(a_client_that_does_not_read_blocks_no_key_for_long),
         TEST(a_command_waits_only_until_its_timeout),
         TEST(a_flush_deletes_no_later_write),
         TEST(a_later_write_of_a_table_stays),
         TEST(an_account_overtakes_only_on_its_own_keys),
         TEST(nothing_is_popped_for_a_client_that_has_given_up),
+        TEST(a_dropped_pop_takes_no_write_with_it),
+        TEST(a_command_that_stores_what_it_is_given_is_no_pop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -124,10 +124,45 @@ static void a_deep_pipeline_is_read_before_it_begins(void **state)
     }
 }
 
+/* P11. Most of the pipeline is still in the socket when its client closes. */
+static void the_keys_of_a_client_that_has_waited_are_all_noted(void **state)
+{
+    (void)state;
+    enum { COMMANDS = 3000, REQUEST_BYTES = 24 };
+    static char text[COMMANDS * REQUEST_BYTES + 1];
+    struct table *table = lay();
+    struct epoll_event event;
+    struct peers peers;
+    table->settings.memory_max = 0; /* leaves nothing for recording other keys */
+    peers_init(&peers, &table->door, epoll_create1(0), epoll_create1(0));
+    const int client = connect_to(&peers);
+    for (size_t i = 0; i < COMMANDS; i++)
+        sprintf(text + REQUEST_BYTES * i, "SET job:%-13zu 1\n", i);
+    send_text(client, text);
+    assert_int_equal(epoll_wait(peers.epoll, &event, 1, 0), 1);
+    peer_serve(event.data.ptr, event.events);
+    table->door.now_ns += CONNECTION_AT_ONCE_NS;
+    shutdown(client, SHUT_WR);
+    peers_take_closes(&peers);
+    check(table, "GET other\n", "$-1\r\n");
+    check(table, "DBSIZE\n", ":3000\r\n");
+    untouch(table);
+    connection_touch(table->door.connections); /* the newest, which has the peer */
+    peers_settle(&peers);
+    close(client);
+    if (epoll_wait(peers.epoll, &event, 1, 0) == 1)
+        peer_serve(event.data.ptr, event.events);
+    peers_settle(&peers);
+    close(peers.epoll);
+    close(peers.closes);
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_freed_peer_gets_no_event),
         cmocka_unit_test(a_deep_pipeline_is_read_before_it_begins),
+        cmocka_unit_test(the_keys_of_a_client_that_has_waited_are_all_noted),
         cmocka_unit_test(a_close_within_a_turn_precedes_later_commands)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Both tables hold hashes, each of which stands for one way to use a key or a bucket. The table of
- * stamps has a fixed size. If it has evicted a stamp that may matter, the write counts as
- * overtaken.
+ * Claims are listed by a hash, which stands for one way to write a key or a bucket.
  */
 #include "tools/redis/executor/fence.h"
 
@@ -14,13 +12,10 @@
 #include "tools/redis/session/connection.h"
 
 #define CLAIM_LISTS   16384u
-#define STAMP_SETS    4096u
-#define STAMP_WAYS    8u
 #define UNTIL_REMOVED UINT64_MAX /* in place of a request: the claim is that of a sent write */
 
 enum use {
-    USE_READ,     /* of one key */
-    USE_WRITE,    /* likewise */
+    USE_KEY,
     USE_SOME_KEY, /* of a bucket */
     USE_FLUSH,    /* likewise */
 };
@@ -35,21 +30,20 @@ struct fence_claim {
 
 TAILQ_HEAD(claim_list, fence_claim);
 
-struct stamp_set {
-    uint64_t evicted; /* the highest `follows` of the stamps that it has lost */
-    struct stamp {
-        uint64_t hash, follows;
-    } way[STAMP_WAYS];
+/* As struct stamp, for a whole bucket. */
+struct bucket_stamp {
+    uint64_t used, flushed;
 };
 
 struct fence_tables {
     struct claim_list claims[CLAIM_LISTS]; /* each with its oldest claim first */
-    struct stamp_set stamps[STAMP_SETS];
+    struct bucket_stamp buckets[UINT16_MAX + 1];
+    struct stamps stamps;
 };
 
 static uint64_t hash_of(const struct torc_action *action, enum use use)
 {
-    const size_t bytes = use == USE_READ || use == USE_WRITE ? action->key.bytes : 0;
+    const size_t bytes = use == USE_KEY ? action->key.bytes : 0;
     return XXH3_64bits_withSeed(action->key.data, bytes, (uint64_t)use << 16 | action->bucket);
 }
 
@@ -126,14 +120,14 @@ static bool must_wait(const struct connection *connection, const struct torc_act
 {
     if (is_flush(action))
         return is_claimed_by_earlier(connection, hash_of(action, USE_SOME_KEY));
-    return is_claimed_by_earlier(connection, hash_of(action, USE_WRITE)) ||
+    return is_claimed_by_earlier(connection, hash_of(action, USE_KEY)) ||
            is_claimed_by_earlier(connection, hash_of(action, USE_FLUSH));
 }
 
 /* Returns the hashes that a write claims, and how many. */
 static unsigned claimed_hashes(const struct torc_action *action, uint64_t hash[2])
 {
-    hash[0] = hash_of(action, is_flush(action) ? USE_FLUSH : USE_WRITE);
+    hash[0] = hash_of(action, is_flush(action) ? USE_FLUSH : USE_KEY);
     hash[1] = hash_of(action, USE_SOME_KEY);
     return is_flush(action) ? 1 : 2;
 }
@@ -141,7 +135,7 @@ static unsigned claimed_hashes(const struct torc_action *action, uint64_t hash[2
 /* True if later commands have had to wait for the key ever since the close. */
 static bool has_named(const struct connection *connection, const struct torc_action *action)
 {
-    const uint64_t hash = hash_of(action, is_flush(action) ? USE_FLUSH : USE_WRITE);
+    const uint64_t hash = hash_of(action, is_flush(action) ? USE_FLUSH : USE_KEY);
     for (const struct fence_claim *i = TAILQ_FIRST(claims_of(connection, hash)); i != NULL;
          i = TAILQ_NEXT(i, link))
         if (i->hash == hash && i->connection == connection && i->request != UNTIL_REMOVED)
@@ -235,65 +229,61 @@ void fence_write_end(struct fence_write *write)
 
 /* ---- stamps ---- */
 
-static void stamp_hash(const struct connection *connection, uint64_t hash)
+void fence_note(struct connection *connection, const struct torc_action *action)
 {
-    struct stamp_set *set = &connection->door->fences.tables->stamps[hash % STAMP_SETS];
-    const uint64_t follows = connection->fence.follows;
-    struct stamp *oldest = set->way;
-    for (struct stamp *i = set->way; i != set->way + STAMP_WAYS; i++) {
-        if (i->hash == hash) {
-            i->follows = follows > i->follows ? follows : i->follows;
-            return;
-        }
-        oldest = i->follows < oldest->follows ? i : oldest;
-    }
-    set->evicted = oldest->follows > set->evicted ? oldest->follows : set->evicted;
-    *oldest = (struct stamp){hash, follows};
+    struct fences *fences = &connection->door->fences;
+    struct fence *fence = &connection->fence;
+    TORC_ASSERT(fence->close == fences->closes);
+    if (fences->tables != NULL && !is_flush(action))
+        stamps_note(&fences->tables->stamps, &fence->notes, hash_of(action, USE_KEY), fence->close);
+}
+
+void fence_note_unforeseen(struct connection *connection)
+{
+    struct fences *fences = &connection->door->fences;
+    TORC_ASSERT(connection->fence.close == fences->closes);
+    if (fences->tables != NULL)
+        stamps_record(&fences->tables->stamps, &connection->fence.notes);
 }
 
 static void stamp(const struct connection *connection, const struct torc_action *action)
 {
-    stamp_hash(connection, hash_of(action, is_flush(action) ? USE_FLUSH : USE_SOME_KEY));
+    struct fence_tables *tables = connection->door->fences.tables;
+    struct bucket_stamp *bucket = &tables->buckets[action->bucket];
+    uint64_t *close = is_flush(action) ? &bucket->flushed : &bucket->used;
+    const uint64_t follows = connection->fence.follows;
+    *close = follows > *close ? follows : *close;
     if (!is_flush(action))
-        stamp_hash(connection, hash_of(action, wire_action_writes(action) ? USE_WRITE : USE_READ));
-}
-
-static bool is_used_later(
-    const struct connection *connection, const struct torc_action *action, enum use use)
-{
-    const uint64_t hash = hash_of(action, use), close = connection->fence.close;
-    const struct stamp_set *set = &connection->door->fences.tables->stamps[hash % STAMP_SETS];
-    for (const struct stamp *i = set->way; i != set->way + STAMP_WAYS; i++)
-        if (i->hash == hash && i->follows >= close)
-            return true;
-    return set->evicted >= close;
+        stamps_set(&tables->stamps, hash_of(action, USE_KEY), wire_action_writes(action), follows);
 }
 
 /* The order of two reads does not matter, and neither does that of two flushes. */
 static bool is_overtaken(const struct connection *connection, const struct torc_action *action)
 {
+    const struct fence_tables *tables = connection->door->fences.tables;
+    const struct bucket_stamp *bucket = &tables->buckets[action->bucket];
+    const uint64_t close = connection->fence.close;
     if (has_named(connection, action))
         return false;
     if (is_flush(action))
-        return is_used_later(connection, action, USE_SOME_KEY);
-    return is_used_later(connection, action, USE_WRITE) ||
-           is_used_later(connection, action, USE_FLUSH) ||
-           (wire_action_writes(action) && is_used_later(connection, action, USE_READ));
+        return bucket->used >= close;
+    const struct stamp key = stamps_get(&tables->stamps, hash_of(action, USE_KEY));
+    return key.written >= close || bucket->flushed >= close ||
+           (wire_action_writes(action) && key.read >= close);
 }
 
 /* ---- the verdict ---- */
 
 /* What a job writes may depend on each key that it reads. The reads in the batch of a pipeline are
  * commands of their own. */
-static bool refuses(const struct command *command, const struct torc_action *action, uint32_t count)
+bool fence_refuses(const struct command *command, const struct torc_action *action, uint32_t count)
 {
-    struct connection *connection = command->connection;
-    struct fence *fence = &connection->fence;
-    for (uint32_t i = 0; i < count && fence->close != 0 && !fence->is_overtaken; i++)
-        fence->is_overtaken = (command->job != NULL || wire_action_writes(&action[i])) &&
-                              takes_part(connection->login, &action[i]) &&
-                              is_overtaken(connection, &action[i]);
-    return fence->is_overtaken;
+    const struct connection *connection = command->connection;
+    bool refuses = connection->fence.is_overtaken;
+    for (uint32_t i = 0; i < count && connection->fence.close != 0 && !refuses; i++)
+        refuses = (command->job != NULL || wire_action_writes(&action[i])) &&
+                  takes_part(connection->login, &action[i]) && is_overtaken(connection, &action[i]);
+    return refuses;
 }
 
 enum fence_verdict fence_check(
@@ -304,8 +294,10 @@ enum fence_verdict fence_check(
     /* A SCAN promises no single moment, and may be a part of a script that has locked keys. */
     if (fences->closed == 0 || command->puts_back || command->scan != NULL)
         return FENCE_OPEN;
-    if (commits && refuses(command, action, count))
+    if (commits && fence_refuses(command, action, count)) {
+        connection->fence.is_overtaken = true;
         return FENCE_REFUSED;
+    }
     bool waits = fences->unlisted != 0;
     /* A command stamps even if it waits. So it waits for no write that has yet to be sent. */
     for (uint32_t i = 0; i < count && fences->tables != NULL; i++) {
@@ -330,11 +322,14 @@ void fence_received(struct connection *connection)
 }
 
 /* NULL: no memory. */
-static struct fence_tables *create_tables(void)
+static struct fence_tables *create_tables(struct door *door)
 {
     struct fence_tables *tables = calloc(1, sizeof *tables);
-    for (uint32_t i = 0; i < CLAIM_LISTS && tables != NULL; i++)
+    if (tables == NULL)
+        return NULL;
+    for (uint32_t i = 0; i < CLAIM_LISTS; i++)
         TAILQ_INIT(&tables->claims[i]);
+    stamps_init(&tables->stamps, &door->budget, door->settings->memory_max);
     return tables;
 }
 
@@ -344,7 +339,7 @@ void fence_close(struct connection *connection)
     struct fence *fence = &connection->fence;
     TORC_ASSERT(fence->close == 0);
     if (fences->tables == NULL)
-        fences->tables = create_tables();
+        fences->tables = create_tables(connection->door);
     fences->closed++;
     fence->close = ++fences->closes;
     fence->is_overtaken = fences->tables == NULL;
@@ -365,12 +360,15 @@ void fence_answered(const struct command *command)
 
 void fence_end(struct connection *connection)
 {
+    struct fences *fences = &connection->door->fences;
     struct fence *fence = &connection->fence;
     TORC_ASSERT(LIST_EMPTY(&fence->sent));
     for (struct fence_claim *i = fence->named; i != NULL; i = i->next)
         unlist_claim(i);
     scratch_free(&fence->memory);
-    connection->door->fences.closed -= fence->close != 0;
+    if (fence->close != 0 && fences->tables != NULL)
+        stamps_release(&fences->tables->stamps, &fence->notes);
+    fences->closed -= fence->close != 0;
 }
 
 void fences_end(struct fences *fences)

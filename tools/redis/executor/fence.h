@@ -8,9 +8,10 @@
  *
  *  - A closed connection *claims* the keys of the writes that it has sent to the cluster. Later
  *    commands wait for those keys.
- *  - Each command *stamps* its keys with its connection's number before it goes to the cluster. An
- *    unsent write that finds a stamp from after its close is *overtaken*. It is refused, and so are
- *    all further writes of its connection.
+ *  - It also *notes* the keys of its unsent writes. Before a command goes to the cluster, it
+ *    *stamps* such keys with its connection's number (stamps.h). A write that finds a stamp from
+ *    after its close is *overtaken*. It is refused, and so are all further writes of its
+ *    connection, which may rely on it.
  *
  * A client that closes right after sending has not given up. So its connection also claims the keys
  * that its unsent writes name, and no stamp counts against those (rule P12).
@@ -29,7 +30,7 @@
 
 #include <sys/queue.h>
 
-#include "tools/redis/protocol/scratch.h"
+#include "tools/redis/executor/stamps.h"
 
 struct command;
 struct connection;
@@ -66,6 +67,7 @@ struct fence {
     uint64_t finished;         /* those below this number will not write any more */
     struct fence_claim *named; /* by fence_claim_named */
     struct scratch memory;     /* of those */
+    struct stamp_notes notes;
 };
 
 enum fence_verdict {
@@ -87,6 +89,11 @@ void fence_close(struct connection *connection);
 void fence_claim_named(
     struct connection *connection, const struct torc_action *action, uint64_t request);
 
+/* Call at the same time for each key that the connection has yet to use in a write. If that cannot
+ * be told, call fence_note_unforeseen. Otherwise any later command may overtake the write. */
+void fence_note(struct connection *connection, const struct torc_action *action);
+void fence_note_unforeseen(struct connection *connection);
+
 /* Call for each answered command of a closed connection, in their order. */
 void fence_answered(const struct command *command);
 
@@ -100,7 +107,10 @@ void fences_end(struct fences *fences);
 enum fence_verdict fence_check(
     const struct command *command, const struct torc_action *action, uint32_t count, bool commits);
 
-/* Call when such a write was sent. The actions and their keys must stay until fence_write_end. */
+/* True if fence_check would refuse to commit the actions. It changes nothing. */
+bool fence_refuses(const struct command *command, const struct torc_action *action, uint32_t count);
+
+/* Call when a write was sent. The actions and their keys must stay until fence_write_end. */
 void fence_write_begin(struct fence_write *write, struct connection *connection,
     const struct torc_action *action, uint32_t count);
 

@@ -101,7 +101,10 @@ enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct pl
     for (uint32_t i = 0; i < plan->actions && next != PLAN_REPLIED; i++) {
         if (!is_possible(plan, &plan->action[i]))
             return PLAN_REPLIED;
-        plan->takes |= takes(&plan->action[i]);
+        if (TORC_UNLIKELY(takes(&plan->action[i]))) {
+            plan->takes = true;
+            plan->pops |= plan->action[i].verb != TORC_DO_PUT;
+        }
     }
     return next;
 }
@@ -121,5 +124,5 @@ void plan_clear(struct plan *plan)
     plan->round = plan->count = plan->actions = plan->capacity = 0;
     plan->done = NULL;
     plan->long_round = NULL;
-    plan->lacks_memory = plan->takes = plan->may_stop = plan->must_stop = false;
+    plan->lacks_memory = plan->takes = plan->pops = plan->may_stop = plan->must_stop = false;
 }

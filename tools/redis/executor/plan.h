@@ -114,6 +114,7 @@ struct plan {
     struct long_round *long_round; /* NULL, unless long_strings.c has rewritten the round */
     bool lacks_memory;
     bool takes; /* a round so far returns what it removes or replaces, as a pop does */
+    bool pops;  /* and does not only replace it */
     struct scratch memory;
 };
 

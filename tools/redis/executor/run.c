@@ -156,6 +156,7 @@ void command_plan(struct command *command, enum plan_next (*function)(struct pla
         .flags = command->kind->run == NULL ? TORC_LIST_NO_VERSIONS : 0,
         .may_divide = (command->kind->flags & COMMAND_EACH_KEY) != 0,
         .takes = command->plan.takes,
+        .pops = command->plan.pops,
         .ended = task_ended};
     const bool is_direct = next == PLAN_LAST && command->task.count != 0;
     if (is_direct && has_lists && must_queue(command))

@@ -44,7 +44,9 @@ struct task {
     /* It removes data that only its command's reply will have. Once it is sent, it ends only when
      * its outcome is known, however late that is (rule P14). */
     bool takes;
-    bool yields; /* it is refused at its first conflict */
+    bool pops;     /* what it takes is not just replaced, as by GETSET, or moved to another key */
+    bool is_batch; /* of a pipeline */
+    bool yields;   /* it is refused at its first conflict */
     /* If not 0: it is refused at this time, which is before the command's deadline. Only a write
      * whose outcome is unknown then goes on. */
     uint64_t give_up_ns;

@@ -4,6 +4,7 @@
  */
 #include "engine/base/assert.h"
 #include "engine/wire/actions.h"
+#include "tools/redis/executor/job.h"
 #include "tools/redis/executor/removals.h"
 #include "tools/redis/executor/view.h"
 #include "tools/redis/session/connection.h"
@@ -414,6 +415,7 @@ void view_commit(
         .way = needs_tx(view, pending) ? TASK_COMMIT : TASK_ALONE,
         .tx = &view->tx,
         .takes = view->takes,
+        .pops = view->removes && !(view->command->job->is_alone && view->adds),
         .ended = committed,
         .context = view};
     if (action == NULL || view->lacks_memory || (task->way == TASK_COMMIT && !begin_tx(view))) {

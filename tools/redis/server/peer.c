@@ -29,6 +29,9 @@
 #define CLOSES_MAX    64               /* likewise */
 #define RECORD_LONG   4096u            /* bytes over TLS, behind which more are likely */
 
+/* The requests of a client that has given up are read until this part of the budget is in use. */
+#define DRAINING_SHARE 8u
+
 enum peer_phase {
     PEER_HANDSHAKE, /* the handshake of TLS is under way */
     PEER_SERVING,
@@ -447,19 +450,21 @@ static bool serve_without_reading(struct peer *peer, uint32_t events)
     return false;
 }
 
-/* If the client has only finished sending, later commands wait for the keys of all its requests.
- * So those are read now. The socket's buffer limits how many there can be. */
+/* The fence needs the keys of all requests, so those are read now. The socket's buffer limits how
+ * many there can be. But clients that give up and retry must not fill the memory that way. */
 static void take_close(struct peer *peer, uint32_t events)
 {
     struct connection *connection = peer->connection;
+    const struct buffer_budget *budget = &connection->door->budget;
     run_received(peer); /* these requests precede this close, and so all further ones */
     if (peer->phase == PEER_HANDSHAKE || !peer->has_spoken || (events & (EPOLLERR | EPOLLHUP)) != 0)
         (void)serve_without_reading(peer, events);
     if (peer->phase != PEER_SERVING)
         return;
-    connection->is_draining = !connection_has_waited(connection);
-    while (conclude_read(peer, read_requests(peer)))
-        continue;
+    const bool gives_up = connection_has_waited(connection);
+    do
+        connection->is_draining = !gives_up || budget->used < budget->max / DRAINING_SHARE;
+    while (conclude_read(peer, read_requests(peer)));
     connection->is_draining = false;
     connection_hang_up(connection);
     connection_touch(connection);

@@ -274,8 +274,7 @@ static void raise_fence(struct connection *connection)
         connection_has_waited(connection) ||
         (fence->has_waited && connection->door->now_ns - fence->received_ns >= FENCED_AT_ONCE_NS);
     fence_close(connection);
-    if (!gives_up && connection->login != NULL)
-        last_requests_claim(connection);
+    last_requests_note(connection, !gives_up);
 }
 
 void connection_lose(struct connection *connection)

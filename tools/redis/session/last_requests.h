@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Finds the keys that a closed connection has yet to write, so that later commands can wait for
- * them (rule P12). It looks at the words of each request, also of those that are not parsed yet.
+ * Finds the keys that a closed connection has yet to write. It notes them, so that the fence learns
+ * whether a later command uses one (rule P11). If the client has only finished sending, it also
+ * claims them, so that later commands wait (rule P12).
  *
- * The result need not be exact. If it lacks a key, such as one that a script has not declared, a
- * later command can overtake that write, which is then refused (fence.h).
+ * It looks at the words of each request, also of those that are not parsed yet. Where those do not
+ * tell all keys, as with a script, it says so to the fence. A mistake here can make the fence
+ * refuse a write, but never lets one pass that was overtaken.
  */
 #ifndef SESSION_LAST_REQUESTS_H
 #define SESSION_LAST_REQUESTS_H
 
+#include <stdbool.h>
+
 struct connection;
 
-/* Call right after fence_close. The connection must have a login. */
-void last_requests_claim(struct connection *connection);
+/* Call right after fence_close. `claims`: the client has only finished sending. */
+void last_requests_note(struct connection *connection, bool claims);
 
 #endif
