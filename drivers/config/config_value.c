@@ -46,6 +46,9 @@ static bool parse_number(const struct config_field *field, const char *text, uin
         *value = 0;
         return true;
     }
+    if (field->kind == CONFIG_DURATION && field->choice != NULL &&
+        parse_choice(field->choice, text, value))
+        return true;
     if (field->kind == CONFIG_SHARE &&
         (parse_digits(text, "%", value) || parse_digits(text, " %", value)))
         return *value >= 1 && *value <= CONFIG_PERCENT_MAX;
@@ -155,7 +158,10 @@ void config_value_expected(const struct config_field *field, char *text, size_t 
     case CONFIG_DURATION:
         units_duration_text(field->min, min, sizeof min);
         units_duration_text(field->max, max, sizeof max);
-        snprintf(text, bytes, "a duration from %s to %s, in ms, s, m or h", min, max);
+        snprintf(text, bytes, "a duration from %s to %s, in ms, s, m or h%s", min, max,
+            field->choice != NULL ? ", or " : "");
+        if (field->choice != NULL)
+            expected_choice(field->choice, text + strlen(text), bytes - strlen(text));
         return;
     case CONFIG_MAX_LAG:
         snprintf(text, bytes, UNITS_MAX_LAG_EXPECTED);

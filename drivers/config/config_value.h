@@ -21,7 +21,7 @@ enum config_kind {
     CONFIG_POWER,    /* a power of two -> uint64_t */
     CONFIG_SIZE,     /* 64MiB -> uint64_t, bytes */
     CONFIG_SHARE,    /* likewise, or 80% -> 1 to CONFIG_PERCENT_MAX, which is below `min` */
-    CONFIG_DURATION, /* 10s -> uint64_t, nanoseconds */
+    CONFIG_DURATION, /* 10s, or one of `choice` -> uint64_t, nanoseconds */
     CONFIG_MAX_LAG,  /* auto, off or 10ms -> uint64_t, as units_max_lag */
     CONFIG_CHOICE,   /* one of a list -> uint64_t */
     CONFIG_SWITCH,   /* true or false -> uint64_t, 1 or 0 */

@@ -430,6 +430,7 @@ static void run_world(uint64_t seed)
     const struct door_settings settings = {
         .order = seed % 3 == 0 ? DOOR_ORDER_KEY : DOOR_ORDER_CONNECTION,
         .answer_ns = 500 * MS,
+        .pop_wait_ns = 60000 * MS,
         .password = "",
         .memory_max = MEMORY_BYTES,
         .sandbox = &sandbox};

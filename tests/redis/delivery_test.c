@@ -4,6 +4,8 @@
  * falls silent (rules P13 and P14). The played cluster has no locking transactions, so a large pop
  * runs in parts.
  */
+#include <unistd.h>
+
 #include "tests/redis/table.h"
 
 #define ELEMENTS_FEW  400u
@@ -139,6 +141,106 @@ static void confirmed_parts_are_delivered_if_the_next_cannot_be_settled(void **s
     assert_in_range(count_delivered(&takings[1]), 1, ELEMENTS_MANY - 1);
 }
 
+/* Sends the requests, and leaves their last write in doubt at its deadline. */
+static void leave_in_doubt(const char *requests)
+{
+    played_settling();
+    check(table, "SET q 1\nSET page text\n", "+OK\r\n+OK\r\n");
+    table->bytes = 0;
+    say(table, requests);
+    while (played_writes() == 0)
+        assert_int_not_equal(played_step(false), 0);
+    table->door.now_ns += DOOR_ANSWER_NS;
+    played_trouble(TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, 1);
+    settle(table);
+}
+
+/* Lets that time pass. True if the door has said the text by then. */
+static bool says_after(uint64_t ns, const char *text)
+{
+    table->door.now_ns += ns;
+    settle(table);
+    return memmem(table->said, table->bytes, text, strlen(text)) != NULL;
+}
+
+static void decide(void)
+{
+    played_decide();
+    settle(table);
+}
+
+static const char *const pops[] = {"GETDEL q\nGET page\n", "SET q 2 GET\nGET page\n",
+    "MULTI\nGET q\nDEL q\nEXEC\nGET page\n",
+    "EVAL \"return redis.call('getdel', KEYS[1])\" 1 q\nGET page\n",
+    "SET a 1\nSET b 1\nSET c 1\nGETDEL q\nWATCH w\nGET page\nUNWATCH\n", NULL};
+
+static void a_pop_in_doubt_ends_at_its_limit(void **state)
+{
+    (void)state;
+    const uint64_t limit_ns = table->settings.pop_wait_ns;
+    for (const char *const *pop = pops; *pop != NULL; pop++) {
+        leave_in_doubt(*pop);
+        assert_int_equal(door_wake_ns(&table->door), table->door.now_ns + limit_ns);
+        assert_false(says_after(limit_ns - 1, "-UNKNOWN"));
+        assert_true(says_after(1, "-UNKNOWN") && says_after(0, "$4\r\ntext"));
+        check_start(table, "GET q\n", "-TRYAGAIN an earlier write");
+        decide();
+        check(table, "PING\n", "+PONG\r\n");
+    }
+}
+
+static void commands_behind_a_pop_that_is_settled_get_their_time(void **state)
+{
+    (void)state;
+    table->settings.pop_wait_ns = DOOR_UNLIMITED;
+    for (const char *const *pop = pops; *pop != NULL; pop++) {
+        leave_in_doubt(*pop);
+        assert_false(says_after(UINT64_C(1) << 50, "-"));
+        decide();
+        assert_true(says_after(0, "$1\r\n1") && says_after(0, "$4\r\ntext"));
+    }
+}
+
+static void without_pop_wait_a_pop_ends_at_its_timeout(void **state)
+{
+    (void)state;
+    table->settings.pop_wait_ns = 0;
+    for (const char *const *pop = pops; *pop != NULL; pop++) {
+        leave_in_doubt(*pop);
+        assert_true(says_after(0, "-UNKNOWN"));
+        decide();
+    }
+}
+
+static void a_closed_connection_gets_no_time_behind_a_pop(void **state)
+{
+    (void)state;
+    leave_in_doubt("GETDEL q\nSET page late\n");
+    connection_hang_up(table->connection);
+    assert_true(says_after(table->settings.pop_wait_ns, "-TRYAGAIN"));
+    decide();
+}
+
+static void the_key_of_a_lost_pop_is_logged_as_text(void **state)
+{
+    (void)state;
+    char line[512] = "";
+    FILE *log = tmpfile();
+    const int before = dup(STDERR_FILENO);
+    assert_true(log != NULL && before >= 0);
+    leave_in_doubt(
+        "SET a 1\nSET b 1\nSET c 1\nGETDEL \"\\xc3\\xa4\\n\\x00\\x1b[2J\\\"\\\\\\xff\"\n");
+    dup2(fileno(log), STDERR_FILENO);
+    const bool has_ended = says_after(table->settings.pop_wait_ns, "-UNKNOWN");
+    dup2(before, STDERR_FILENO);
+    close(before);
+    decide();
+    assert_true(has_ended && pread(fileno(log), line, sizeof line - 1, 0) > 0);
+    fclose(log);
+    assert_non_null(strstr(line, " key \"\xc3\xa4\\n\\x00\\x1b[2J\\\"\\\\\\xff\" "));
+    assert_ptr_equal(strchr(line, '\n'), line + strlen(line) - 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
 
 int main(void)
@@ -149,6 +251,11 @@ int main(void)
         TEST(nothing_is_taken_while_memory_is_used_up),
         TEST(a_removal_in_doubt_waits_for_its_outcome),
         TEST(confirmed_parts_are_delivered_if_the_next_cannot_be_settled),
+        TEST(a_pop_in_doubt_ends_at_its_limit),
+        TEST(commands_behind_a_pop_that_is_settled_get_their_time),
+        TEST(without_pop_wait_a_pop_ends_at_its_timeout),
+        TEST(a_closed_connection_gets_no_time_behind_a_pop),
+        TEST(the_key_of_a_lost_pop_is_logged_as_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

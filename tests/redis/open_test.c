@@ -144,8 +144,11 @@ static int start(void **state)
     (void)state;
     world = divide_world((struct world_config){
         .partitions = 2, .places = 2, .delay_ns = 200000, .class.kv_blocks = 60000});
-    settings = (struct door_settings){
-        .password = "", .version = "", .memory_max = 256 << 20, .sandbox = &sandbox};
+    settings = (struct door_settings){.pop_wait_ns = 60000 * MS,
+        .password = "",
+        .version = "",
+        .memory_max = 256 << 20,
+        .sandbox = &sandbox};
     memset(doors, 0, sizeof doors);
     doors->now_ns = world_now_ns(world);
     door_init(&doors[0], &settings, world_host_open(world, doors, 256));
@@ -366,6 +369,26 @@ static void test_a_pop_gets_its_results_after_an_outage(void **state)
     }
 }
 
+/* The limit holds wherever the outage finds the pop: sent, or fetching its results. */
+static void test_a_pop_ends_in_an_outage_that_lasts(void **state)
+{
+    (void)state;
+    settings.answer_ns = settings.pop_wait_ns = 50 * MS;
+    for (uint64_t ns = 0; ns < 4 * MS; ns += MS / 4) {
+        check(0, many("RPUSH", "l", 3, 1, 1000), ":3");
+        say(0, "LPOP l 3\r\n");
+        world_run(world, ns);
+        world_lose_if(world, is_for_proxy, NULL);
+        world_run(world, settings.answer_ns + settings.pop_wait_ns + 5 * MS);
+        assert_null(users[0].connection->first);
+        const char *reply = take(0);
+        assert_true(*reply == '*' || strncmp(reply, "-UNKNOWN", strlen("-UNKNOWN")) == 0);
+        world_lose_if(world, NULL, NULL);
+        world_run(world, 500 * MS);
+        check(0, "LLEN l", ":0");
+    }
+}
+
 static bool succeeds(const char *line)
 {
     say(0, line);
@@ -522,6 +545,7 @@ int main(int count, char **values)
         TEST(test_a_full_partition_takes_removals_only),
         TEST(test_a_large_pop_without_memory_for_its_reply_takes_nothing),
         TEST(test_a_pop_gets_its_results_after_an_outage),
+        TEST(test_a_pop_ends_in_an_outage_that_lasts),
         TEST(test_a_full_stream_can_be_consumed),
         TEST(test_a_store_from_a_full_partition_is_not_made_in_parts),
     };

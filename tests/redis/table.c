@@ -25,6 +25,7 @@ struct table *lay_with(enum door_order order, const char *password, uint64_t mem
     sandbox.limit_ns = 1000000000; /* tests of the limit set a shorter one */
     table->settings = (struct door_settings){.order = order,
         .password = password,
+        .pop_wait_ns = UINT64_C(60000000000),
         .slow_ns = 10000000,
         .clients_max = 100,
         .memory_max = memory,

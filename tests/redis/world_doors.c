@@ -3,6 +3,7 @@
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
 struct door_settings settings = {.sentinel_names = "one, two",
+    .pop_wait_ns = 60000 * MS,
     .password = "",
     .version = "",
     .memory_max = 4 << 20,

@@ -297,6 +297,7 @@ static void check_queue(void)
 static void run_world(uint64_t seed)
 {
     const struct door_settings settings = {.order = (enum door_order)(seed % 2),
+        .pop_wait_ns = 60000 * MS,
         .password = "",
         .memory_max = 16 << 20,
         .sandbox = &sandbox};

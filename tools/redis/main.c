@@ -197,6 +197,7 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     struct door_settings door = {.order = (enum door_order)settings->order,
         .exec = (enum door_exec)settings->exec,
         .answer_ns = settings->timeout,
+        .pop_wait_ns = settings->pop_wait,
         .slow_ns = settings->slowlog,
         .audit = redis_audit,
         .may_flush = settings->flush != 0,

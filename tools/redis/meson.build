@@ -16,7 +16,7 @@ redis_door_sources = files(
   'executor/abandoned.c', 'executor/gets.c', 'executor/marks.c', 'executor/parts.c', 'executor/pipeline.c',
   'executor/plan.c', 'executor/record.c', 'executor/removals.c', 'executor/run.c', 'executor/step.c', 'executor/task.c',
   'executor/fence.c', 'executor/stamps.c',
-  'executor/transaction.c', 'executor/unsettled.c', 'executor/view.c', 'executor/view_requests.c',
+  'executor/pop_wait.c', 'executor/transaction.c', 'executor/unsettled.c', 'executor/view.c', 'executor/view_requests.c',
   # commands on strings, keys, tables and the server
   'commands/auth_commands.c', 'commands/client_command.c', 'commands/cluster.c', 'commands/commands.c',
   'commands/connection_commands.c', 'commands/database_commands.c', 'commands/expiry_commands.c', 'commands/info.c',
@@ -37,7 +37,7 @@ redis_door_sources = files(
   'scripts/lua_libraries.c', 'scripts/lua_struct.c', 'scripts/lua_values.c', 'scripts/sandbox.c', 'scripts/script.c',
   'scripts/script_process.c', 'scripts/script_run.c', 'scripts/series.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
-  include_directories: [include, root], dependencies: redis_deps)
+  include_directories: [include, root], link_with: host_text, dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],
   dependencies: redis_deps)
 libssl = dependency('libssl')

@@ -42,6 +42,9 @@ static const struct config_choice masters[] = {{"self", 0}, {"agreed", 1}, {NULL
 static const struct config_choice channels[] = {
     {"shared", DOOR_CHANNELS_SHARED}, {"database", DOOR_CHANNELS_DATABASE}, {NULL, 0}};
 
+static const struct config_choice pop_waits[] = {
+    {"0", 0}, {"unlimited", DOOR_UNLIMITED}, {NULL, 0}};
+
 #define OUT(member) offsetof(struct redis_settings, member)
 
 static const struct setting settings_table[] = {
@@ -84,6 +87,11 @@ static const struct setting settings_table[] = {
         "TIME",
         "how long a command waits for the cluster. If your clients retry after a timeout of their "
         "own, keep this one shorter"},
+    {{"pop_wait", OUT(pop_wait), CONFIG_DURATION, 0, UINT64_C(86400000000000), pop_waits, "60s"},
+        "TIME",
+        "how long a pop whose outcome is unknown waits beyond --timeout; or unlimited. Then it "
+        "gets "
+        "UNKNOWN, and what it has removed may be lost"},
     {{"script_time", OUT(script_time), CONFIG_DURATION, 10000000, UINT64_C(600000000000), NULL,
          "5s"},
         "TIME", "how long a script may run; then it gets an error, and changes nothing"},

@@ -41,6 +41,7 @@ struct redis_settings {
     uint64_t wait;                          /* 1: block */
     uint64_t exec;                          /* 1: split */
     uint64_t timeout, script_time, slowlog; /* ns */
+    uint64_t pop_wait;                      /* ns, or DOOR_UNLIMITED */
     uint64_t channels;                      /* enum door_channels */
     uint64_t clients;
     uint64_t memory; /* bytes */

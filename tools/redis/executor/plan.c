@@ -81,7 +81,7 @@ static bool is_possible(struct plan *plan, const struct torc_action *action)
     return false;
 }
 
-static bool takes(const struct torc_action *action)
+bool plan_action_takes(const struct torc_action *action)
 {
     return (action->flags & TORC_RETURNS) != 0 ||
            (action->flags & (TORC_REMOVES | TORC_COUNTS)) == TORC_REMOVES;
@@ -101,7 +101,7 @@ enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct pl
     for (uint32_t i = 0; i < plan->actions && next != PLAN_REPLIED; i++) {
         if (!is_possible(plan, &plan->action[i]))
             return PLAN_REPLIED;
-        if (TORC_UNLIKELY(takes(&plan->action[i]))) {
+        if (TORC_UNLIKELY(plan_action_takes(&plan->action[i]))) {
             plan->takes = true;
             plan->pops |= plan->action[i].verb != TORC_DO_PUT;
         }

@@ -183,4 +183,7 @@ bool plan_writes(const struct plan *plan);
 /* Frees the plan's memory, and puts it before round 0 with an empty state. Keeps the reply. */
 void plan_clear(struct plan *plan);
 
+/* True if the action returns what it removes or replaces. */
+bool plan_action_takes(const struct torc_action *action);
+
 #endif

@@ -12,6 +12,7 @@
 
 #include "tools/redis/executor/fence.h"
 #include "tools/redis/executor/marks.h"
+#include "tools/redis/executor/pop_wait.h"
 #include "tools/redis/executor/unsettled.h"
 #include "tools/redis/protocol/reply.h"
 
@@ -41,8 +42,8 @@ struct task {
     /* It reads at level local, so it waits for no transaction. It must be short: libtorc makes a
      * log entry of such a list beyond TORC_KEY_BYTES_MAX. */
     bool is_local;
-    /* It removes data that only its command's reply will have. Once it is sent, it ends only when
-     * its outcome is known, however late that is (rule P14). */
+    /* It removes data that only its command's reply will have. If its outcome is unknown at
+     * the deadline, it waits longer (pop_wait.h). */
     bool takes;
     bool pops;     /* what it takes is not just replaced, as by GETSET, or moved to another key */
     bool is_batch; /* of a pipeline */
@@ -62,6 +63,7 @@ struct task {
     struct mark mark;       /* of a plain call, when it was submitted */
     struct fence_write sent;
     struct unsettled_write unsettled;
+    struct pop_wait pop_wait;
 };
 
 /* Calls `ended` once, perhaps at once. The actions and their bytes stay until then; after an

@@ -12,6 +12,7 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
     door->settings = settings;
     door->budget.max = settings->memory_max;
     door->held_last = &door->held;
+    TAILQ_INIT(&door->pop_waits);
     blocking_init(&door->blocking);
     pubsub_init(door);
     door->contact.is_watched = settings->sentinels.count != 0;
@@ -102,19 +103,24 @@ bool door_has_held(const struct door *door)
     return door->held != NULL || has_delayed || !LIST_EMPTY(&door->lanes.waiting);
 }
 
+static uint64_t earlier(uint64_t one_ns, uint64_t other_ns)
+{
+    return one_ns < other_ns ? one_ns : other_ns;
+}
+
 uint64_t door_wake_ns(const struct door *door)
 {
-    const uint64_t blocking_ns = blocking_wake_ns(door), pubsub_ns = pubsub_wake_ns(door);
-    const uint64_t first_ns = blocking_ns < pubsub_ns ? blocking_ns : pubsub_ns;
     if (door->held != NULL && door->held_ns == 0)
         return 0;
-    return first_ns < contact_wake_ns(door) ? first_ns : contact_wake_ns(door);
+    return earlier(earlier(blocking_wake_ns(door), pop_waits_wake_ns(door)),
+        earlier(pubsub_wake_ns(door), contact_wake_ns(door)));
 }
 
 void door_step(struct door *door)
 {
     if (door_has_held(door) && door->now_ns >= door->held_ns)
         resume_held(door);
+    pop_waits_step(door);
     logins_check(door);
     contact_step(door);
     failover_step(door);

@@ -18,6 +18,7 @@
 #include "tools/redis/commands/slowlog.h"
 #include "tools/redis/executor/fence.h"
 #include "tools/redis/executor/lanes.h"
+#include "tools/redis/executor/pop_wait.h"
 #include "tools/redis/failover/contact.h"
 #include "tools/redis/failover/events.h"
 #include "tools/redis/failover/liveness.h"
@@ -30,6 +31,7 @@
 /* The default of the setting `timeout`: clients repeat what is not answered, some of them after
  * 2 s. */
 #define DOOR_ANSWER_NS 1300000000u
+#define DOOR_UNLIMITED UINT64_MAX /* in place of a time */
 
 #define DOOR_REDIS_VERSION "7.2.4" /* whose commands and answers these are */
 
@@ -53,6 +55,7 @@ struct door_settings {
     enum door_order order;
     enum door_exec exec;
     uint64_t answer_ns;     /* that a command waits for the cluster; 0: DOOR_ANSWER_NS */
+    uint64_t pop_wait_ns;   /* that a pop waits longer for its outcome; or DOOR_UNLIMITED */
     uint64_t slow_ns;       /* a command that takes so long enters the SLOWLOG */
     bool may_flush;         /* FLUSHDB and FLUSHALL work */
     bool wait_blocks;       /* WAIT waits for missing replicas */
@@ -127,6 +130,7 @@ struct door {
     struct failover_events failover;
     struct unsettled_table unsettled;
     struct fences fences;
+    struct pop_waits pop_waits;
     struct task *held, **held_last; /* whose calls wait for an earlier write, oldest first */
     uint64_t held_ns;               /* when they are looked at again */
     struct login *logins;           /* all that have a client; `own` is the last */
@@ -176,7 +180,7 @@ static inline uint64_t door_random(struct door *door)
  * without an event, too. */
 bool door_has_held(const struct door *door);
 
-/* Returns when door_step is due for blocked commands, subscribers and probes. */
+/* Returns when door_step is due for blocked commands, pops, subscribers and probes. */
 uint64_t door_wake_ns(const struct door *door);
 
 /* Call after the torc clients were polled: resumes commands and calls that had to wait. */

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/executor/pop_wait.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "drivers/config/printable.h"
+#include "engine/base/assert.h"
+#include "engine/wire/actions.h"
+#include "tools/redis/session/connection.h"
+
+#define LOGGED_KEYS_MAX CONNECTION_COMMANDS_MAX /* of one task */
+
+/* ---- the log ---- */
+
+/* Writes the key as redis-cli reads it between double quotes. */
+static void escape(struct torc_bytes key, char out[TORC_KEY_BYTES_MAX * PRINTABLE_ESCAPE_BYTES])
+{
+    const uint8_t *bytes = key.data;
+    TORC_ASSERT(key.bytes <= TORC_KEY_BYTES_MAX);
+    for (size_t at = 0, printable_end = 0; at < key.bytes; at++) {
+        if (at >= printable_end)
+            printable_end = at + printable_span(bytes + at, key.bytes - at);
+        if (at == printable_end) {
+            printable_escape(bytes[at], out);
+            out += strlen(out);
+            continue;
+        }
+        if (bytes[at] == '"' || bytes[at] == '\\')
+            *out++ = '\\';
+        *out++ = (char)bytes[at];
+    }
+    *out = 0;
+}
+
+/* The commit of a job does not show which of its writes have taken data, so all of them count. */
+static void log_keys(const struct task *task)
+{
+    const struct connection *connection = task->command->connection;
+    const struct torc_action *last = NULL;
+    char key[TORC_KEY_BYTES_MAX * PRINTABLE_ESCAPE_BYTES];
+    uint32_t keys = 0;
+    for (const struct torc_action *i = task->action; i != task->action + task->count; i++) {
+        const bool may_take = task->is_batch ? plan_action_takes(i) : wire_action_writes(i);
+        if (!may_take || (last != NULL && wire_action_same_key(last, i)))
+            continue;
+        last = i;
+        if (++keys > LOGGED_KEYS_MAX)
+            continue;
+        escape(i->key, key);
+        (void)fprintf(stderr,
+            "torc-redis: the outcome of a pop of client %" PRIu64 " in database %d is unknown, so "
+            "what it has removed from the key \"%s\" may be lost\n",
+            connection->id, connection->database, key);
+    }
+    if (keys > LOGGED_KEYS_MAX)
+        (void)fprintf(
+            stderr, "torc-redis: the same holds for %u further keys\n", keys - LOGGED_KEYS_MAX);
+}
+
+/* ---- waiting ---- */
+
+bool pop_wait_begin(struct task *task)
+{
+    const struct command_hooks *hooks = task->command->hooks;
+    struct door *door = task->command->connection->door;
+    const uint64_t wait_ns = task->takes ? door->settings->pop_wait_ns : 0;
+    TORC_ASSERT(task->pop_wait.state == POP_WAIT_NONE);
+    if ((hooks != NULL && hooks->awaits_outcome) || wait_ns == DOOR_UNLIMITED) {
+        task->pop_wait.state = POP_WAIT_UNLIMITED;
+    } else if (wait_ns != 0) {
+        task->pop_wait.state = POP_WAIT_LIMITED;
+        task->pop_wait.until_ns = door->now_ns + wait_ns;
+        TAILQ_INSERT_TAIL(&door->pop_waits, task, pop_wait.link);
+    }
+    return task->pop_wait.state != POP_WAIT_NONE;
+}
+
+bool pop_wait_end(struct task *task)
+{
+    const enum pop_wait_state state = task->pop_wait.state;
+    if (state == POP_WAIT_LIMITED)
+        TAILQ_REMOVE(&task->command->connection->door->pop_waits, task, pop_wait.link);
+    task->pop_wait.state = POP_WAIT_NONE;
+    return state != POP_WAIT_NONE;
+}
+
+/* A client that has closed may have sent its commands again through another proxy, so those get no
+ * more time. Neither does the pop itself, which could otherwise start over and wait again. */
+void pop_wait_conclude(const struct task *task, bool is_unknown)
+{
+    struct command *command = task->command;
+    const struct connection *connection = command->connection;
+    const struct door *door = connection->door;
+    if (is_unknown)
+        log_keys(task);
+    if (door->now_ns < command->deadline_ns || door->settings->pop_wait_ns == 0 ||
+        connection->fence.close != 0)
+        return;
+    if (command->parent != NULL) /* a MULTI that runs command by command */
+        command_extend(command->parent);
+    for (struct command *i = connection->waiting; i != NULL; i = i->next)
+        i->deadline_ns = door->now_ns + door_answer_ns(door);
+}
+
+void pop_waits_step(struct door *door)
+{
+    static const struct torc_acted unknown = {
+        .outcome = TORC_OUTCOME_UNKNOWN, .status = TORC_STATUS_TIMED_OUT, .refused = SIZE_MAX};
+    while (pop_waits_wake_ns(door) <= door->now_ns) {
+        struct task *task = TAILQ_FIRST(&door->pop_waits);
+        (void)pop_wait_end(task);
+        pop_wait_conclude(task, true);
+        task->ended(task, &unknown);
+    }
+}
+
+uint64_t pop_waits_wake_ns(const struct door *door)
+{
+    const struct task *first = TAILQ_FIRST(&door->pop_waits);
+    return first != NULL ? first->pop_wait.until_ns : UINT64_MAX;
+}

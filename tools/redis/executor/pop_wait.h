@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A write whose outcome is unknown at its deadline is answered with UNKNOWN. If it takes data, as a
+ * pop does, that data would be lost. So its task waits here until the write is settled, for at most
+ * the setting pop_wait (rule P14). Then it ends as UNKNOWN after all, and its keys are logged.
+ *
+ * The attempt of a blocking command waits without a limit, since its client has asked to block.
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef EXECUTOR_POP_WAIT_H
+#define EXECUTOR_POP_WAIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+struct door;
+struct task;
+
+enum pop_wait_state {
+    POP_WAIT_NONE = 0,
+    POP_WAIT_LIMITED, /* it is in door->pop_waits */
+    POP_WAIT_UNLIMITED,
+};
+
+/* Of a task. All 0 at first. */
+struct pop_wait {
+    TAILQ_ENTRY(task) link;
+    uint64_t until_ns;
+    enum pop_wait_state state;
+};
+
+TAILQ_HEAD(pop_waits, task); /* in the order of their limits */
+
+/* Call when the task's write has become unsettled. False: the task is to end now. */
+bool pop_wait_begin(struct task *task);
+
+/* Call when that write is settled. True: the task has waited until now, and is to end. */
+bool pop_wait_end(struct task *task);
+
+/* Call before a task ends that has been sent and takes data. It logs a possible loss, and gives the
+ * commands that had to wait behind it their time again. */
+void pop_wait_conclude(const struct task *task, bool is_unknown);
+
+/* Ends the tasks whose time is over. Call from door_step. */
+void pop_waits_step(struct door *door);
+
+/* Returns when pop_waits_step is due. */
+uint64_t pop_waits_wake_ns(const struct door *door);
+
+#endif
