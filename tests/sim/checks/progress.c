@@ -94,6 +94,13 @@ static bool serves_without(const struct run *run, unsigned id)
     return true;
 }
 
+/* If the times of day were set during an outage, restarted nodes disagree with those that kept
+ * running. The leader then waits for up to 3 s before it chooses a time, and so do expiries. */
+static bool clocks_were_set_in_outage(const struct run *run)
+{
+    return !run->days.had_day && !clock_vote_is_settled(leader_of(run));
+}
+
 /* An operator who moves members may make the cluster depend on the faulty one at any moment. */
 static bool members_may_change(const struct run *run)
 {
@@ -319,7 +326,8 @@ void progress_follow(struct progress_check *check)
         EXCUSED(bucket_without_nodes, are_too_many_drained(state)))
         end_due(check);
     check->buckets = state->buckets;
-    if (check->due_ns == NEVER && now_ns >= check->faults_ns && serves_without(check->run, 0))
+    if (check->due_ns == NEVER && now_ns >= check->faults_ns && serves_without(check->run, 0) &&
+        !clocks_were_set_in_outage(check->run))
         begin_due(check, PROBE_WRITES);
     for (unsigned i = 0; i < PROBES; i++)
         judge(check, &check->probe[i]);

@@ -48,10 +48,10 @@ void upgrades_draw(struct plan *plan, bool always, bool may)
     const unsigned members = plan->world.members != 0 ? plan->world.members : plan->world.nodes;
     plan->world.older = prng_below(&prng, 4) == 0 ? ~0u : 1u << prng_below(&prng, members);
     /* The last release is the most common one. */
-    static const uint16_t levels[] = {0, 2, 3, 4, 5, 5};
+    static const uint16_t levels[] = {0, 2, 3, 4, 5, 6, 6};
     plan->world.older_level = levels[prng_below(&prng, sizeof levels / sizeof *levels)];
-    if (plan->kind != PLAN_VARIED) /* max_lag needs it */
-        plan->world.older_level = LEVEL_0_5;
+    if (plan->kind != PLAN_VARIED) /* max_lag needs level 5 */
+        plan->world.older_level = prng_below(&prng, 3) == 0 ? LEVEL_0_5 : LEVEL_0_6;
 }
 
 /* ---- the judge ---- */
