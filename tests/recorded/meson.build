@@ -5,7 +5,8 @@ torc_session_calls = executable('torc-session-calls', 'session_calls.c', c_args:
   dependencies: libtorc_dep)
 executable('torc-shared-branches', 'shared_branches.c', dependencies: libtorc_dep)
 # A level was recorded before its release, and most of that again by the release itself.
-released_as = {'level-2': 'eeba10af', 'level-3': 'ff99dd4a', 'level-4': 'f03c6c1a', 'level-5': 'a17133a8'}
+released_as = {'level-2': 'eeba10af', 'level-3': 'ff99dd4a', 'level-4': 'f03c6c1a', 'level-5': 'a17133a8',
+  'level-6': 'fe7e4697'}
 recordings = [
   '666e5f5/disk-format-1-one-node-full-store',
   '666e5f5/disk-format-1-one-node-torn-end',
@@ -84,15 +85,23 @@ recordings = [
   'level-6/pair-policy',
   'level-6/pair-policy-snapshot',
   'level-6/three-nodes-uneven',
+  'fe7e4697/three-nodes-every-feature',
+  'fe7e4697/three-nodes-killed',
+  'fe7e4697/three-nodes-transactions',
+  'fe7e4697/three-nodes-reshaped',
+  'fe7e4697/three-nodes-increment',
+  'fe7e4697/pair-applications',
+  'fe7e4697/pair-holders',
+  'fe7e4697/pair-policy',
+  'fe7e4697/pair-large-values',
 ]
-# These show what level 6 added to the disk. Its other recordings differ little from those of 0.5.0.
-new_formats = ['level-6/pair-holders', 'level-6/pair-policy', 'level-6/pair-policy-snapshot',
-  'level-6/three-nodes-increment', 'level-6/three-nodes-uneven']
+# These show what level 6 added to the disk. Its other recordings differ little from earlier ones.
+new_formats = ['level-6/pair-policy-snapshot', 'level-6/three-nodes-uneven']
 foreach recording : recordings
   has_twin = released_as.get(recording.split('/')[0], 'none') / recording.split('/')[1] in recordings
   is_long = has_twin or (recording.startswith('level-6/') and recording not in new_formats)
   # tools/test opens the oldest format and the last release's. Other jobs open all of them.
-  is_main = recording in ['666e5f5/disk-format-1-three-nodes-killed', 'a17133a8/three-nodes-killed']
+  is_main = recording in ['666e5f5/disk-format-1-three-nodes-killed', 'fe7e4697/three-nodes-killed']
   recorded_needs = []
   if recording.endswith('applications') or recording.endswith('headroom') or recording.endswith('standbys')
     if not lua.found()

@@ -205,6 +205,7 @@ def killed_under_load(recording: Recording) -> None:
     for writer in writers:
         writer.join()
     tear(recording.cluster.folder / "d3", b"load-")
+    recording.said["outdated"] = 3  # the torn write may have been acknowledged
 
 
 def every_feature(recording: Recording) -> None:
@@ -356,8 +357,33 @@ def applications(recording: Recording) -> None:
     with open_transaction() as undecided:
         cluster.kill()
         undecided.kill()
+    expect_delta(cluster)
+
+
+def expect_delta(cluster: Cluster) -> None:
     assert any(b"delta" in subprocess.run([cluster.build / "tools/torc", "log", "show", cluster.folder / "d2", number],
                                           capture_output=True, check=False).stdout for number in "01")
+
+
+def large_values(recording: Recording) -> None:
+    """Values of up to 1 MiB: in snapshots, in the deltas of node 2, in entries behind both, and in a backup."""
+    cluster = recording.cluster
+
+    def put_each_size(part: str) -> None:
+        for size in (1408, 9000, 65536, 1 << 20):
+            assert recording.put(f"{part}-{size}", f"{part:.<8}", size // 8) == "OK"
+
+    put_each_size("snapshot")
+    cluster.must("snapshot")
+    with cluster.running.pop(2) as absent:
+        absent.terminate()
+    put_each_size("delta")
+    cluster.start()
+    put_each_size("entry")
+    recording.said["witness"] = 3
+    cluster.must("backup", str(cluster.folder / "backup"))
+    cluster.kill()
+    expect_delta(cluster)
 
 
 def isolate_after_crashes(cluster: Cluster) -> None:
@@ -670,6 +696,7 @@ RECORDINGS: dict[str, tuple[Any, ...]] = {
     "one-node-shared-branches": (shared_branches, 1, 1, 2, 0),
     "one-node-standbys": (standbys, 1, 1, 2, 0),
     "pair-applications": (applications, 3, 1, 2, 0, 3),
+    "pair-large-values": (large_values, 3, 1, 2, 0, 3),
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
     "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),

@@ -27,7 +27,7 @@
 #define TIMEOUT_NS  60000000000u
 #define ANSWER_MS   200
 #define ATTEMPTS    300u
-#define LINE_BYTES  (256u * 1024)
+#define LINE_BYTES  (2u * 1024 * 1024)
 #define FIELDS_MAX  8u
 #define NO_ANSWER   65535u
 #define VALUE_BYTES (LINE_BYTES / 2)
