@@ -14,8 +14,8 @@ bench_polled = executable('bench-polled', files('main.c', 'puts.c'), dependencie
 bench_drive_polled = executable('bench-drive-polled', files('drive.c', '../peer/drive.c', '../peer/drive_torc.c'),
   dependencies: [rig_dep, load_generator_dep])
 test('bench-polled', files('../../tests/harness/own_net'),
-  args: [files('../../tests/lab/lab_polled'), bench_polled, bench_drive_polled], suite: 'bench', is_parallel: false,
-  timeout: 300)
+  args: [files('../../tests/lab/lab_polled'), bench_polled, bench_drive_polled], depends: libtorc_dpdk,
+  suite: 'bench', is_parallel: false, timeout: 300)
 
 # The boxes of an appliance, which use the shared libraries as a product would.
 bench_appliance = executable('bench-appliance', files('appliance.c', 'forward.c', 'three_boxes.c'),

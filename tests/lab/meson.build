@@ -180,8 +180,12 @@ if get_option('b_sanitize') == 'none'
   test('lab-stop', own_net, args: files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['bench', 'plain'], timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
-  test('examples', own_net, args: files('examples'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc],
+  installed = [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, libtorc_http,
+    libtorc_pages, torcd, torc]
+  foreach optional : ['libtorc_dpdk', 'libtorc_dpdk_static', 'torc_redis']
+    installed += get_variable(optional, [])
+  endforeach
+  test('examples', own_net, args: files('examples'), env: lab_env, depends: installed,
     suite: ['cluster', 'plain'], timeout: 180)
   test('lab-start', own_net, args: files('lab_start'), env: lab_env, depends: [libtorc, torcd, torc], suite: 'main',
     timeout: 300)
@@ -199,5 +203,5 @@ if get_option('b_sanitize') == 'none'
   test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
     suite: ['cluster', 'plain'], timeout: 300)
   test('client-install', own_net, args: files('client_install'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc], suite: ['cluster', 'plain'], timeout: 60)
+    depends: installed, suite: ['cluster', 'plain'], timeout: 60)
 endif

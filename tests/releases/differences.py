@@ -30,4 +30,5 @@ DIFFERENCES: dict[str, dict[str, dict[str, str]]] = {
                 "The proxy drops an unsent write of a client that has left, once a later command uses its key. "
                 "Such a write used to overwrite later, acknowledged ones."},
     },
+    "0.6.0": {},
 }

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # This build beside each earlier release. A test first builds what it needs of that release, in up to a minute.
-foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
+foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
   # Every change is tried beside the last release, and against the ABI of all.
-  if_old = release.version_compare('<0.5.0') ? ['long'] : []
+  if_old = release.version_compare('<0.6.0') ? ['long'] : []
   foreach durability : ['memory', 'disk']
     test('upgrade-@0@-@1@'.format(durability, release), own_net, args: [files('lab_upgrade'), release, durability],
       env: lab_env, depends: [torcd, torc, torc_check_history], suite: ['cluster', 'lab', 'upgrade'] + if_old, timeout: 600)
@@ -25,20 +25,21 @@ foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
     endforeach
   endif
 endforeach
-test('upgrade-pair-0.5.0', own_net, args: [files('lab_upgrade'), '0.5.0', 'pair'], env: lab_env,
-  depends: [torcd, torc, torc_check_history], suite: ['cluster', 'lab', 'upgrade', 'long'], timeout: 600)
+foreach release : ['0.5.0', '0.6.0']
+  test('upgrade-pair-' + release, own_net, args: [files('lab_upgrade'), release, 'pair'], env: lab_env,
+    depends: [torcd, torc, torc_check_history], suite: ['cluster', 'lab', 'upgrade', 'long'], timeout: 600)
+  test('upgrade-series-' + release, own_net, args: [files('lab_series'), release], env: lab_env, depends: [torcd, torc],
+    suite: ['cluster', 'lab', 'upgrade'] + (release == '0.5.0' ? ['long'] : []), timeout: 600)
+endforeach
 foreach part : ['data', 'members']
   test('manuals-' + part, files('lab_manuals'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'] + (part == 'members' ? ['long'] : []), timeout: 600)
 endforeach
-test('upgrade-series-0.5.0', own_net, args: [files('lab_series'), '0.5.0'], env: lab_env, depends: [torcd, torc],
-  suite: ['cluster', 'lab', 'upgrade'], timeout: 600)
 # Some old labs measure memory, which a sanitizer would inflate. Each lab has a timeout of its own.
+# They may use any program of this build, so the job `long` first builds every target.
 if get_option('b_sanitize') == 'none' and lua.found()
-  test('old-labs-0.5.0', files('old_labs'), args: '0.5.0', env: lab_env,
-    depends: [torcd, torc, torc_redis, torc_check_history, libtorc, libtorc_static, libtorc_backup, libtorc_table,
-      libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, xa_prepare, take_over, example_lookup, lab_transfers,
-      collections_client, torc_stepped, backup_client, state_machines, get_variable('power_programs', []),
-      get_variable('example_flows', [])],
-    suite: ['cluster', 'plain', 'upgrade', 'long'], is_parallel: false, timeout: 7200)
+  foreach release : ['0.5.0', '0.6.0']
+    test('old-labs-' + release, files('old_labs'), args: release, env: lab_env,
+      suite: ['cluster', 'plain', 'upgrade', 'long'], is_parallel: false, timeout: 7200)
+  endforeach
 endif
