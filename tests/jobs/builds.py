@@ -59,7 +59,7 @@ def configure(build: Build, tree: Path = ROOT) -> None:
 
 
 def introspect(build: Build, subject: str, tree: Path = ROOT) -> list[dict]:
-    configure(build, tree)
+    """The build must be configured."""
     return json.loads((tree / build.folder / f"meson-info/intro-{subject}.json").read_text(encoding="utf-8"))
 
 

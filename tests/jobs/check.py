@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Fails if a test is in no job: a test of meson, a file of tests, a group in it, or a lab.
-Also fails if two jobs run a test in the same build.
+Also fails if two jobs run a test in the same build. The job lint configures the builds for it.
 """
 import collections
 import re

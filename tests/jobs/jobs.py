@@ -30,14 +30,24 @@ class Tests:
 
 @dataclass(frozen=True)
 class Targets:
-    """Builds every target, also those that no test needs and that are not built by default."""
+    """Builds every target whose path begins with `prefix`, also those that are not built by default."""
     build: Build
+    prefix: str = ""
 
     def __str__(self) -> str:
-        return f"all targets of {self.build.folder}"
+        return f"{self.prefix or 'all targets'} of {self.build.folder}"
 
 
-Step = Tests | Targets | str  # a text is a command, and exit code 77 skips it
+@dataclass(frozen=True)
+class Check:
+    """A command that starts no node and has no timeout, so that it can run in the background."""
+    command: str
+
+    def __str__(self) -> str:
+        return self.command
+
+
+Step = Tests | Targets | Check | str  # a text is a command; exit code 77 skips it, or a check
 
 
 @dataclass(frozen=True)
@@ -60,6 +70,7 @@ MINIMAL = Build("build-minimal", "gcc", "-Doptimization=0 -Dlto=false -Dmarch= -
                 "-Dipsec_mb=disabled -Dredis=disabled")
 
 NOT_SIMULATED = "lab plain upgrade long"
+LABS_PER_CORE = 2.5  # a lab with sanitizers uses 0.4 of a core on average
 JOBS = {
     "main": Job("unit and cluster tests, the simulator, the main labs on each driver", "main", [
         Tests(MAIN, "unit", NOT_SIMULATED + " slow"),
@@ -70,30 +81,36 @@ JOBS = {
         # The slower unit and cluster tests run in the jobs sanitize and shipped.
         Tests(MAIN, "slow", NOT_SIMULATED + " unit cluster flux bugs")]),
     "lint": Job("formatting, linters, the rendered manual, the build options, and that each test is in a job", "test", [
-        "tools/lint format shell python",
-        "tests/jobs/check.py",
-        "tests/mutants/run --check",
-        "tests/mutants/terms --check",
-        "tests/jobs/options.py",
-        "tests/jobs/tidy_test.py",
-        "tests/checks/alignment.py build-asan",
-        "tools/site --build build-test",
-        "tools/lint --build build-asan tidy"], (MAIN, SANITIZED)),
+        Check("tools/lint format shell python"),
+        Check("tests/jobs/check.py"),
+        Check("tests/mutants/run --check"),
+        Check("tests/mutants/terms --check"),
+        Check("tests/jobs/options.py"),
+        Check("tests/jobs/tidy_test.py"),
+        Check("tests/checks/alignment.py build-asan"),
+        Check("tools/site --build build-test"),
+        Check("tools/lint --build build-asan tidy")], (MAIN, SANITIZED, RELEASE, PACKAGE)),
     "sanitize": Job("unit and cluster tests with AddressSanitizer and UBSan; seconds of fuzzing", "test", [
         Tests(SANITIZED, "unit cluster flux bugs", NOT_SIMULATED + " house"),
         Tests(SANITIZED, "fuzz")]),
     "labs": Job("real processes, with sanitizers; upgrades from earlier releases", "test", [
         # The nodes touch only the memory that they use. In the jobs main and shipped, they take all of it.
-        Tests(SANITIZED, "lab", "long", per_core=1.5, variables="TORC_UNPOPULATED=1")]),
+        Tests(SANITIZED, "lab", "long", per_core=LABS_PER_CORE, variables="TORC_UNPOPULATED=1")]),
     "release": Job("the build that is shipped: instruction counts, threads, cards, the ABI, old programs", "test", [
-        Targets(RELEASE),
-        Tests(RELEASE, "guard upgrade", "lab long"),
+        # The first two steps mostly wait, or run one test at a time. Later builds use the idle cores.
+        Tests(RELEASE, "plain", "guard long", per_core=LABS_PER_CORE),
+        Tests(RELEASE, "nic stress bench", "plain guard long"),
+        Tests(RELEASE, "guard upgrade", "lab plain sim long"),
         Tests(PACKAGE, "counted"),
-        Tests(RELEASE, "plain nic stress bench", "guard upgrade long")]),
+        # In the release build, the simulator would need the engine to be compiled once more.
+        Tests(MAIN, "upgrade", "unit cluster"),
+        Targets(RELEASE, "bench/")]),
     "shipped": Job("unit and cluster tests and the labs, in the build that is shipped", "test", [
+        Targets(RELEASE),
         Tests(RELEASE, "unit cluster flux bugs", NOT_SIMULATED + " house"),
-        Tests(RELEASE, "lab", "long", per_core=1.5)]),
+        Tests(RELEASE, "lab", "long", per_core=LABS_PER_CORE)]),
     "long": Job("the suite long; the simulator with sanitizers", "test kubernetes", [
+        Targets(RELEASE),  # the labs of earlier releases may use any of them
         Tests(RELEASE, "long"),
         Tests(SANITIZED, "long sim", "nic bench")]),
     "minimal": Job("every target builds without the optional libraries", "test", [
@@ -101,8 +118,8 @@ JOBS = {
     "mutants": Job("each planted bug must fail a test", "test", [
         "tests/mutants/run"]),
     "search": Job("the simulator on fresh seeds, for a quarter of an hour", "main", [
-        "ninja -C build-test tests/torc-sim",
-        "tools/soak 0.25 --sim build-test/tests/torc-sim"], (MAIN,)),
+        Targets(MAIN, "tests/torc-sim"),
+        "tools/soak 0.25 --sim build-test/tests/torc-sim"]),
     "terms": Job("a test must notice each dropped term of a condition, in the code that keeps data safe", "test", [
         "tests/mutants/terms"]),
     "models": Job("Spin explores the rules of replication", "test", [
@@ -110,7 +127,7 @@ JOBS = {
     "fuzz": Job("each fuzzer for 30 s", "test", [
         Tests(SANITIZED, "fuzz", arguments="-max_total_time=30")]),
     "tidy": Job("clang-tidy of all files, through calls", "test", [
-        "tools/lint --build build-asan --all tidy"], (SANITIZED,)),
+        Check("tools/lint --build build-asan --all tidy")], (SANITIZED,)),
     "applications": Job("programs of others on torc-redis, and an XA transaction manager", "test applications xa", [
         Tests(RELEASE, "applications")]),
     "packages": Job("the Debian packages and torc as a subproject, in a bare Debian 12 and 13", "package-tests", [

@@ -13,11 +13,18 @@ import shutil
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import NamedTuple
 
 Result = tuple[str, str]  # passed, failed, skipped or missing, and why
 Results = dict[str, Result]  # of one step, by the names of its tests
 MISSING = "missing", ""
 RESULTS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "torc/results"
+
+
+class Times(NamedTuple):
+    """What a step has cost, in seconds."""
+    elapsed: float  # from the end of the previous step to its own end
+    background: float  # processor time of its build or its check
 
 
 def tree_hash(root: Path) -> str | None:
@@ -58,15 +65,16 @@ class Record:
             return {name: (outcome, why) for name, (outcome, why) in recorded.items()}
         return {"": MISSING}
 
-    def seconds(self, title: str) -> float | None:
-        """How long the last run of that step took, with its build."""
+    def times(self, title: str) -> Times | None:
+        """Those of the last run of that step."""
         with contextlib.suppress(FileNotFoundError, ValueError):
-            return float(self.path(title).with_suffix(".seconds").read_text(encoding="ascii"))
+            elapsed, background = self.path(title).with_suffix(".seconds").read_text(encoding="ascii").split()
+            return Times(float(elapsed), float(background))
         return None
 
-    def write(self, title: str, results: Results, seconds: float) -> None:
+    def write(self, title: str, results: Results, times: Times) -> None:
         self.has_changed = self.has_changed or tree_hash(self.root) != self.tree
         if self.tree is not None and not self.has_changed:
             self.path(title).parent.mkdir(parents=True, exist_ok=True)
             self.path(title).write_text(json.dumps(results, indent=1), encoding="utf-8")
-            self.path(title).with_suffix(".seconds").write_text(f"{seconds:.1f}", encoding="ascii")
+            self.path(title).with_suffix(".seconds").write_text("{:.1f} {:.1f}".format(*times), encoding="ascii")

@@ -2,6 +2,9 @@
 """Installs what is missing, builds, and runs jobs of tests. Without options: the job main.
 The last line says how many tests passed and failed.
 
+Tests run in the order of their jobs, while the builds and linters of later steps use the idle cores.
+A table at the end has each step's elapsed time, and the processor time of that work in the background.
+
 Each result is recorded in ~/.cache/torc/results, under the hash of the source tree. So --all can
 be interrupted and started again: it runs only what has not passed on this tree yet.
 """
@@ -16,9 +19,10 @@ import subprocess
 import sys
 import time
 
+import background
 import builds
 from jobs import JOBS, Job, Step, Targets, Tests
-from record import MISSING, Record, Result, Results
+from record import MISSING, Record, Result, Results, Times
 
 SKIP = 77
 PATIENCE = "5"  # times each test's timeout, which only ends tests that hang
@@ -38,18 +42,18 @@ def verdict(result: str, output: str) -> Result:
     return "passed", ""
 
 
-def run_tests(step: Tests, results: Results) -> None:
+def passed_in(results: Results) -> set[str]:
+    return {name for name, (outcome, _) in results.items() if outcome == "passed"}
+
+
+def run_tests(step: Tests, all_names: list[str], results: Results) -> None:
     """Runs the tests that have not passed in `results`. After an interruption, it has those that ended."""
-    passed = {name for name, (outcome, _) in results.items() if outcome == "passed"}
-    tests = [test for test in builds.tests_of(step.build) if step.has(test.suites)]
-    if not tests:
-        raise builds.Failed(f"{step.build.folder} has no test in {step.suites}")
+    passed = passed_in(results)
     results.clear()
-    results.update({test.name: ("passed", "") if test.name in passed else MISSING for test in tests})
-    tests = [test for test in tests if test.name not in passed]
-    if not tests:
+    results.update({name: ("passed", "") if name in passed else MISSING for name in all_names})
+    names = [name for name in all_names if name not in passed]
+    if not names:
         return
-    builds.make(step.build, sorted({"build.ninja", *(name for test in tests for name in test.needs)}))
     log_name = f"log-{step.suites.split()[0]}"
     log = builds.ROOT / step.build.folder / f"meson-logs/{log_name}-env.json"  # Meson adds the wrapper's name
     log.unlink(missing_ok=True)
@@ -57,7 +61,7 @@ def run_tests(step: Tests, results: Results) -> None:
         "meson", "test", "-C", step.build.folder, "--no-rebuild", "--logbase", log_name, "-t", PATIENCE,
         f"--num-processes={int(len(os.sched_getaffinity(0)) * step.per_core)}", f"--test-args={step.arguments}",
         # Tests send signals that nohup, or a shell's "&", would leave ignored.
-        f"--wrapper=env --default-signal {step.variables}", *(test.name for test in tests)])
+        f"--wrapper=env --default-signal {step.variables}", *names])
     try:
         meson.wait()
     finally:
@@ -68,55 +72,83 @@ def run_tests(step: Tests, results: Results) -> None:
                 output = (test.get("stdout") or "") + (test.get("stderr") or "")
                 results[test["name"].split()[-1].split(":")[-1]] = verdict(test["result"], output)
     if meson.returncode != 0 and all(outcome != "failed" for outcome, _ in results.values()):
-        raise builds.Failed(f"meson ended with {meson.returncode}")
+        results[""] = "failed", f"meson ended with {meson.returncode}"
 
 
-def run_step(job: Job, step: Step, results: Results) -> None:
+def run_step(step: Step, prepared: background.Prepared, results: Results) -> None:
     """Updates `results`. A result of the step as a whole has the empty name."""
-    try:
-        for build in job.configured:
-            builds.configure(build)
-        if isinstance(step, Tests):
-            run_tests(step, results)
-        elif isinstance(step, Targets):
-            builds.make(step.build, builds.targets_of(step.build))
-            results[""] = "passed", ""
-        else:
-            code = subprocess.call(step.split())
-            results[""] = {0: "passed", SKIP: "skipped"}.get(code, "failed"), f"exit {code}"
-    except builds.Failed as failure:
-        results[""] = "failed", f"\n{failure}"
+    print(prepared.output, end="", flush=True)
+    if prepared.failure:
+        results[""] = "failed", f"\n{prepared.failure}"
+    elif isinstance(step, Tests):
+        run_tests(step, prepared.tests, results)
+    else:
+        code = subprocess.call(step.split()) if isinstance(step, str) else prepared.exit_code
+        results[""] = {0: "passed", SKIP: "skipped"}.get(code, "failed"), f"exit {code}"
 
 
 class Report:
     """The results of some jobs, by the titles of their steps. With `resumes`, recorded results count."""
 
     def __init__(self, jobs: dict[str, Job], resumes: bool) -> None:
-        self.begun = time.monotonic()
-        self.record = Record(builds.ROOT)
+        self.jobs = jobs
         self.resumes = resumes
+        self.record = Record(builds.ROOT)
         titles = [f"{name}: {step}" for name, job in jobs.items() for step in job.steps]
         self.results = {title: self.record.read(title) if resumes else {"": MISSING} for title in titles}
-        self.seconds = {title: self.record.seconds(title) if resumes else None for title in titles}
+        self.times = {title: self.record.times(title) if resumes else None for title in titles}
 
     def count(self, *titles: str) -> collections.Counter[str]:
         return collections.Counter(outcome for title in titles for outcome, _ in self.results[title].values())
 
-    def run(self, name: str, job: Job) -> None:
-        if self.resumes:  # another clone may have run this job since the start
-            self.results.update({f"{name}: {step}": self.record.read(f"{name}: {step}") for step in job.steps})
-        steps = {title: step for step in job.steps if set(self.count(title := f"{name}: {step}")) != {"passed"}}
-        if steps and subprocess.call(["tools/deps", *job.packages.split()]) != 0:
-            self.results[next(iter(steps))][""] = "failed", "its packages could not be installed"
+    def has_passed(self, title: str, step: Step) -> bool:
+        """Another clone may have run the step, also since the start. It has built nothing for this one."""
+        if self.resumes:
+            self.results[title], self.times[title] = self.record.read(title), self.record.times(title)
+        return set(self.count(title)) == {"passed"} and not isinstance(step, Targets)
+
+    def queue(self) -> list[background.Task]:
+        """Returns the steps that are still to run, and installs the packages of their jobs."""
+        tasks: list[background.Task] = []
+        for name, job in self.jobs.items():
+            steps = {f"{name}: {step}": step for step in job.steps}
+            if set(self.count(*steps)) == {"passed"}:
+                continue
+            if subprocess.call(["tools/deps", *job.packages.split()]) != 0:
+                self.results[next(iter(steps))][""] = "failed", "its packages could not be installed"
+                continue
+            tasks += [background.Task(title, step, job.configured, passed_in(self.results[title]))
+                      for title, step in steps.items() if not self.has_passed(title, step)]
+        return tasks
+
+    def run(self) -> None:
+        ended = time.monotonic()
+        if not (tasks := self.queue()):
             return
-        for title, step in steps.items():
-            print(f"\n== {title}", flush=True)
-            begun = time.monotonic()
-            try:
-                run_step(job, step, self.results[title])
-            finally:
-                self.seconds[title] = seconds = time.monotonic() - begun
-                self.record.write(title, self.results[title], seconds)
+        with background.preparing(tasks) as next_prepared:
+            for task in tasks:
+                print(f"\n== {task.title}", flush=True)
+                prepared = next_prepared()
+                if self.has_passed(task.title, task.step):
+                    continue
+                try:
+                    run_step(task.step, prepared, self.results[task.title])
+                finally:
+                    begun, ended = ended, time.monotonic()
+                    self.times[task.title] = times = Times(ended - begun, prepared.seconds)
+                    self.record.write(task.title, self.results[task.title], times)
+
+    def print_table(self) -> None:
+        def row(title: str, times: Times | None, rest: str) -> None:
+            seconds = f"{times.elapsed:5.0f} s  {times.background:8.0f} s" if times else ""
+            print(f"{title:52} {seconds:19}   {rest}".rstrip())
+
+        print(f"{'step':52} elapsed  background   results")
+        for title, results in self.results.items():
+            counts = ", ".join(f"{count} {outcome}" for outcome, count in self.count(title).items())
+            row(title, self.times[title], "missing" if results == {"": MISSING} else counts)
+        known = [times for times in self.times.values() if times]
+        row("all of it", Times(sum(one.elapsed for one in known), sum(one.background for one in known)), "")
 
     def finish(self) -> int:
         print()
@@ -126,11 +158,7 @@ class Report:
                     if outcome == shown:
                         print(f"{shown}: {name} ({title}): {why}" if name else f"{shown}: {title}: {why}")
         print(f"\n{self.record}")
-        for title, results in self.results.items():
-            seconds = f"{self.seconds[title]:5.0f} s" if self.seconds[title] is not None else ""
-            counts = ", ".join(f"{count} {outcome}" for outcome, count in self.count(title).items())
-            print(f"{title:52} {seconds:7}   {'missing' if results == {'': MISSING} else counts}")
-        print(f"{'all of it':52} {time.monotonic() - self.begun:5.0f} s")
+        self.print_table()
         if unfinished := {title.split(":")[0]: None for title in self.results if self.count(title)["missing"]}:
             print("results are missing in these jobs: " + ", ".join(unfinished))
         total = self.count(*self.results)
@@ -146,8 +174,8 @@ def parse() -> argparse.Namespace:
     extent.add_argument("--job", action="append", choices=JOBS, metavar="NAME", help="this job; may be repeated")
     extent.add_argument("--all", action="store_true", help="all jobs, which takes hours; continues an earlier run")
     extent.add_argument("--quick", action="store_true", help="only the unit and cluster tests of the job main")
-    extent.add_argument("--report", action="store_true",
-                        help="runs nothing; shows the recorded results of all jobs, and what is missing")
+    parser.add_argument("--report", action="store_true",
+                        help="runs nothing; shows what is recorded of all jobs or the named ones, and what is missing")
     parser.add_argument("--resume", action="store_true", help="leaves out what has passed on this tree, as --all does")
     return parser.parse_args()
 
@@ -158,15 +186,14 @@ def main() -> int:
     os.environ["PATH"] = os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]
     os.environ["UBSAN_OPTIONS"] = "halt_on_error=1:print_stacktrace=1"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    jobs = JOBS if options.all or options.report else {name: JOBS[name] for name in options.job or ["main"]}
+    jobs = {name: JOBS[name] for name in options.job or (JOBS if options.all or options.report else ["main"])}
     if options.quick:
         jobs = {"main": dataclasses.replace(jobs["main"], steps=jobs["main"].steps[:2])}
     report = Report(jobs, resumes=options.all or options.report or options.resume)
     if options.report:
         return report.finish()
     try:
-        for name, job in jobs.items():
-            report.run(name, job)
+        report.run()
     except KeyboardInterrupt:
         report.finish()
         return 130

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""tools/test --all resumes, and says what is missing. It runs here in a small project with three tests."""
+"""tools/test resumes, says what is missing, and works ahead. It runs here in a small project with three tests."""
 import os
 import shutil
 import subprocess
@@ -19,7 +19,10 @@ cd "$(dirname "$0")/../build-notes" && echo "$1" >>ran
 [ ! -e "$1" ] || . "./$1"
 """
 JOBS = """
+import os
 JOBS = {"main": Job("", "", [Tests(Build("build-test", "gcc", ""), "unit")]), "lint": Job("", "", ["tools/case lint"])}
+if os.environ.get("WITH_CHECK"):
+    JOBS["check"] = Job("", "", [Check("tools/case check")])
 """
 
 
@@ -76,6 +79,20 @@ def check(root: Path) -> None:
     expect(root, "--report", 1, "", "3 passed, 1 failed")
 
 
+def check_background(root: Path) -> None:
+    """The check of a later job runs beside the tests, with the lowest priority. Here each awaits the other."""
+    def awaiting(name: str) -> str:
+        return f"for i in $(seq 1200); do [ -e {name} ] && break; sleep 0.05; done; [ -e {name} ] || exit 2\n"
+
+    os.environ["WITH_CHECK"] = "1"
+    (root / "build-notes/first").write_text("touch tested\n" + awaiting("checked"))
+    (root / "build-notes/check").write_text(awaiting("tested") + 'touch checked; echo "priority $(nice)"; exit 3')
+    run = subprocess.run([sys.executable, "-B", "tests/jobs/run.py", "--job=main", "--job=check"], cwd=root,
+                         stdout=subprocess.PIPE, text=True, check=False)
+    assert run.returncode == 1 and run.stdout.endswith("3 passed, 1 failed\n"), run.stdout
+    assert "== check: tools/case check\npriority 19\n" in run.stdout and "check: exit 3" in run.stdout, run.stdout
+
+
 if not shutil.which("git"):
     print("results are recorded only where git is installed")
     sys.exit(77)
@@ -83,3 +100,4 @@ with tempfile.TemporaryDirectory() as folder:
     os.environ["XDG_CACHE_HOME"] = folder
     create(Path(folder, "project"))
     check(Path(folder, "project"))
+    check_background(Path(folder, "project"))
