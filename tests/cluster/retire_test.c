@@ -324,6 +324,43 @@ static void a_full_ring_gives_the_closest_retired_class(void **unused)
     fill(1);
 }
 
+static bool splits_have_ended(struct world *unused, void *context)
+{
+    (void)unused, (void)context;
+    return world_newest(world)->division.goal == 0;
+}
+
+static void split(struct torc_bucket_info bucket, uint32_t partitions)
+{
+    bucket.partitions = partitions;
+    change(TORC_BUCKET_CHANGE, bucket, TORC_BUCKET_PARTITIONS);
+    assert_true(world_run_until(world, splits_have_ended, NULL, TIMEOUT_NS));
+    const struct state *state = world_newest(world);
+    const uint16_t class = state_bucket_named(state, bucket.name)->class;
+    assert_int_equal(state->class[class].partitions, partitions);
+}
+
+/* A cache is created anew each night, and split each day. Three of them would fill the ring. */
+static void retired_classes_leave_room_for_splits(void **unused)
+{
+    (void)unused;
+    const uint32_t grown = OWN + 1;
+    config.places = config.partitions + 3 * grown;
+    begin();
+    for (uint32_t night = 1; night <= 3; night++) {
+        const uint16_t number = create(pages);
+        assert_int_equal(world_newest(world)->class[number].partitions, night < 3 ? OWN : grown);
+        assert_values(0);
+        fill(night);
+        split(pages, grown);
+        change(TORC_BUCKET_REMOVE, pages, 0);
+        await_retirement();
+        world_run(world, IDLE_NS);
+    }
+    split((struct torc_bucket_info){.name = "default"}, config.partitions + 1);
+    assert_int_equal(world_newest(world)->classes, 3);
+}
+
 /* ---- under faults ---- */
 
 enum absence { CRASHED, CUT_OFF, PAUSED, ABSENCES };
@@ -456,6 +493,7 @@ TEST_GROUP(retire)
         IN_ONE_WORLD(a_number_is_used_again_once_its_sessions_have_ended),
         IN_ONE_WORLD(the_logs_of_a_later_class_survive_a_restart),
         IN_ONE_WORLD(a_full_ring_gives_the_closest_retired_class),
+        IN_ONE_WORLD(retired_classes_leave_room_for_splits),
         cmocka_unit_test_setup(no_old_data_shows_in_a_later_bucket, configure),
         cmocka_unit_test_setup(a_cache_whose_loss_is_accepted_forbids_no_stop, configure),
     };

@@ -36,7 +36,8 @@ static bool suits(struct membership *m, const struct ring_class *class,
         return false;
     /* A class of another size will be retired, so the bucket need not make do with it. */
     if (has == NULL && class->partitions != wanted->partitions && m->state.level >= LEVEL_0_6 &&
-        retire_may_append(m, wanted->partitions))
+        retire_may_append(m, wanted->partitions) &&
+        !retire_keeps_splits(m, class, wanted->partitions))
         return false;
     if (wanted->evicts)
         return has == NULL && class->number != 0;

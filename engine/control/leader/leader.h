@@ -562,8 +562,11 @@ bool retire_propose(struct membership *m);
 bool retire_is_near(const struct membership *m);
 /* True if the ring has room for a further class with so many partitions. */
 bool retire_may_append(struct membership *m, uint32_t partitions);
+/* True if the class began with so many partitions, and the ring is too full to pass it over because
+ * it was split since. */
+bool retire_keeps_splits(struct membership *m, const struct ring_class *class, uint32_t partitions);
 /* Returns the retired class that `wanted` is to replace; NULL: it needs a new number. Only if the
- * ring has no room for that may the result have another number of partitions. */
+ * ring is short of room may the result have another number of partitions. */
 const struct ring_class *retire_choose(
     struct membership *m, const struct ring_class *wanted, const char *service);
 

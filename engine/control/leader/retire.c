@@ -71,6 +71,15 @@ bool retire_may_append(struct membership *m, uint32_t partitions)
            (uint64_t)m->state.places + partitions <= divide_places(m);
 }
 
+/* If no split class were used again, each bucket that is split and removed would leave one behind,
+ * until the ring had no room for any split. So they are used again once the classes other than 0
+ * take more room than is left. */
+bool retire_keeps_splits(struct membership *m, const struct ring_class *class, uint32_t partitions)
+{
+    const uint32_t own = m->state.places - m->state.class[0].partitions;
+    return ring_roots(class) == partitions && m->state.places + own > divide_places(m);
+}
+
 /* A write in a session that the new chain does not know would end as unknown. Clients replace a
  * session that has been idle for half of session_idle. */
 static bool has_no_sessions(const struct membership *m, const struct ring_class *class)
@@ -95,20 +104,25 @@ static bool is_better(const struct membership *m, const struct ring_class *one,
 const struct ring_class *retire_choose(
     struct membership *m, const struct ring_class *wanted, const char *service)
 {
-    const struct ring_class *closest = NULL;
+    const struct ring_class *closest = NULL, *split = NULL;
     uint64_t in_use = m->state.places;
     for (uint16_t i = 1; i < m->state.classes; i++) {
         const struct ring_class *class = &m->state.class[i];
         if (!ring_class_is_retired(class) || class->hash != wanted->hash)
             continue;
         /* The row of another service still tells that service's revision. */
-        if (class->partitions == wanted->partitions && class->divisions == 0 &&
-            strcmp(class->service, service) == 0 && has_no_sessions(m, class))
-            return class;
+        if (strcmp(class->service, service) == 0 && has_no_sessions(m, class)) {
+            if (class->partitions == wanted->partitions && class->divisions == 0)
+                return class;
+            if (retire_keeps_splits(m, class, wanted->partitions))
+                split = class;
+        }
         in_use -= class->partitions;
         if (closest == NULL || is_better(m, class, closest, wanted->partitions))
             closest = class;
     }
+    if (split != NULL)
+        return split;
     const bool is_too_large = in_use + wanted->partitions > divide_places(m);
     return is_too_large || retire_may_append(m, wanted->partitions) ? NULL : closest;
 }
