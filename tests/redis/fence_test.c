@@ -329,6 +329,19 @@ static void a_command_that_stores_what_it_is_given_is_no_pop(void **state)
     assert_true(was_told(gone, "+OK\r\n$1\r\n1\r\n$1\r\n2\r\n:1\r\n$1\r\nx\r\n"));
 }
 
+static void reading_one_key_and_deleting_another_is_no_pop(void **state)
+{
+    (void)state;
+    const struct connection *gone = send_and_close(
+        "MSET a 1 b 1 c 1\nMULTI\nGET k\nDEL a\nEXEC\n"
+        "EVAL \"redis.call('del', KEYS[1]) return redis.call('get', KEYS[2])\" 2 b k\n"
+        "MULTI\nGET c\nDEL c\nEXEC\n",
+        0, AFTER_WAITING);
+    settle(table);
+    assert_true(was_told(gone, DROPPED));
+    check(table, "MGET a b c\n", "*3\r\n$-1\r\n$-1\r\n$1\r\n1\r\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
 
 int main(void)
@@ -354,6 +367,7 @@ int main(void)
         TEST(nothing_is_popped_for_a_client_that_has_given_up),
         TEST(a_dropped_pop_takes_no_write_with_it),
         TEST(a_command_that_stores_what_it_is_given_is_no_pop),
+        TEST(reading_one_key_and_deleting_another_is_no_pop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

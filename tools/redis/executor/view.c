@@ -397,6 +397,15 @@ static bool adds(const struct torc_action *action)
            action->verb != WIRE_DO_DISMISS && (action->flags & TORC_REMOVES) == 0;
 }
 
+/* Only data of a key that the job both reads and removes from can be lost with its reply. */
+static void note_removal(struct view *view, struct view_key *key, const struct torc_action *action)
+{
+    key->is_shown |= wire_action_reads(action) && action->verb != TORC_DO_LOOK &&
+                     (action->flags & TORC_COUNTS) == 0;
+    key->is_reduced |= wire_action_writes(action) && !adds(action);
+    view->removes |= key->is_shown && key->is_reduced;
+}
+
 /* False: the plan has to wait for its result. */
 static bool apply_one(
     struct view *view, const struct plan *plan, uint32_t i, struct view_pending one, bool defers)
@@ -405,6 +414,7 @@ static bool apply_one(
     const bool follows = (one.action.flags & TORC_THEN) != 0;
     if (key == NULL)
         return false;
+    note_removal(view, key, &one.action);
     if (one.action.verb == TORC_DO_PUBLISH) {
         add_copy(view, key, one.action);
         return true;
@@ -437,7 +447,6 @@ enum view_result view_apply(
     view->takes |= plan->takes;
     for (uint32_t i = 0; i < plan->actions; i++) {
         view->adds |= adds(&plan->action[i]);
-        view->removes |= wire_action_writes(&plan->action[i]) && !adds(&plan->action[i]);
         if (!defers && may_cache(plan, &plan->action[i]))
             view_read_ahead(view, &plan->action[i], true);
     }

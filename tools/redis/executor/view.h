@@ -75,8 +75,10 @@ struct view_key {
     uint32_t asked; /* actions of its request */
     uint8_t wants;  /* enum view_want */
     bool is_watched, has_look, has_value;
-    bool is_read; /* the commit expects its version */
-    bool is_used; /* it is a key of the transaction, and not only read ahead */
+    bool is_read;    /* the commit expects its version */
+    bool is_used;    /* it is a key of the transaction, and not only read ahead */
+    bool is_shown;   /* an action returns some of its data */
+    bool is_reduced; /* an action removes it, or some of its elements */
 };
 
 /* Of several, the last one counts. */
@@ -108,7 +110,7 @@ struct view {
     uint64_t now_ms;
     uint64_t writes;   /* rounds that had one */
     bool adds;         /* one of them does more than remove */
-    bool removes;      /* one of them removes a key or elements */
+    bool removes;      /* one of them removes a key or elements, and that key is also shown */
     bool takes;        /* as in task.h, for the commit */
     bool has_deferred; /* a result was left to the commit */
     bool may_peek, has_peeked;
