@@ -148,6 +148,19 @@ bool quota_fit_divide(const struct quota_fit_input *in, uint32_t blocks, uint32_
     return share > 0;
 }
 
+void quota_fit_take_off(
+    struct quota_fit_member *member, uint32_t share, uint32_t partitions, uint32_t blocks)
+{
+    if (share == 0)
+        return;
+    TORC_ASSERT(member->workers > 0);
+    const uint32_t one_more = share / member->workers + 1;
+    const uint32_t vnodes = one_more < partitions ? one_more : partitions;
+    const uint64_t all = (uint64_t)vnodes * blocks;
+    member->slots = member->slots > vnodes ? member->slots - vnodes : 0;
+    member->blocks = member->blocks > all ? member->blocks - (uint32_t)all : 0;
+}
+
 /* Returns how many vnodes each member must be able to hold, if all can hold equally many. */
 static uint32_t fit_min_equal_share(const struct quota_fit_input *in, struct fit_racks *racks)
 {

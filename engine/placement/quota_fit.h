@@ -56,6 +56,17 @@ uint32_t quota_fit_largest(const struct quota_fit_input *in);
  */
 bool quota_fit_divide(const struct quota_fit_input *in, uint32_t blocks, uint32_t *vnodes);
 
+/* Takes the memory and the slots for a share of such a class off a member, and those for one vnode
+ * more, which may be on its way to another member. */
+void quota_fit_take_off(
+    struct quota_fit_member *member, uint32_t share, uint32_t partitions, uint32_t blocks);
+
+/* True if a store is smaller than another by more than a tenth, so that operators should know. */
+static inline bool quota_fit_is_much_less(uint64_t size, uint64_t other)
+{
+    return size < other - other / 10;
+}
+
 /*
  * Vnodes for which each member needs slots, if all members have equally many, so that all replicas
  * still fit after the loss of any one member. Only workers and racks of the members count.

@@ -13,11 +13,14 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 TORCD, TORC = sys.argv[1:]
 PACKAGED = (Path(__file__).resolve().parents[2] / "debian/torc.yaml").read_text().replace("http:", "#http:")
 FIRST = PACKAGED.replace("name: torc", "name: '007'\n  lease: 1s\n  sessions: 32").replace(": auto\n", ": 8\n")
+FIRST = FIRST.replace("640MiB", "600MiB")  # with its few partitions, it has as much for keys as the others
 SEED = "127.0.1.1"
 PATIENCE_S = 120
 
@@ -105,6 +108,13 @@ def members(first: Server) -> list[dict]:
     return json.loads(first.ask("status", "--json"))["members"]
 
 
+def wait_until(holds: Callable[[], bool]) -> None:
+    end = time.monotonic() + PATIENCE_S
+    while not holds():
+        assert time.monotonic() < end
+        time.sleep(0.2)
+
+
 def listen_before_the_first_start(first: Server) -> None:
     assert "not an address of this server" in first.command("listen", "192.0.2.1", status=1)
     assert "now start the node" in first.command("listen", SEED)
@@ -128,7 +138,8 @@ def files_keep_their_comments(second: Server) -> None:
         for line_end, encoding in ("\n", "utf-8"), ("\r\n", "utf-8-sig"), ("\r\n", "utf-16"):
             second.write(text.replace("\n", line_end), encoding)
             before = second.files()
-            made = json.loads(second.join("--dry-run", "--json", "--node", 2, "--rack", "zone-a"))["config"]
+            made = json.loads(second.join("--dry-run", "--json", "--node", 2, "--rack", "zone-a",
+                                          "--accept-shrink"))["config"]
             assert second.files() == before
             assert re.findall("#[^\r\n]*", made) == re.findall("#.*", text), made
             assert set(re.findall("\r?\n", made)) == {line_end} and "127.0.9" not in made, made
@@ -148,6 +159,14 @@ def mistakes_change_nothing(first: Server, second: Server) -> None:
     second.is_refused("exists at another address", "--name", "n1")
     second.is_refused("is not down", "--replace", 1)
     second.is_refused("no member 9", "--replace", 9)
+    second.is_refused("leave nothing for keys", "--workers", 8, "--dry-run")
+    second.is_refused("such as 48GiB", "--memory", "1GiB, kv: 1", status=2)
+    second.is_refused("would shrink from", "--memory", "400MiB")
+    assert "total: 400MiB" in second.join("--memory", "400MiB", "--accept-shrink", "--dry-run")
+    assert "total: 610MiB" in second.join("--memory", "610MiB", "--dry-run")
+    second.write(PACKAGED + "services: [/nowhere/mine.so]\n")
+    second.is_refused("mine.so")
+    second.write(PACKAGED)
     second.start("127.0.0.1")
     second.is_refused("stop it")
     second.ask("put", "mine", "1", at="127.0.0.1")
@@ -160,6 +179,15 @@ def mistakes_change_nothing(first: Server, second: Server) -> None:
     second.is_refused("unknown file notes")
     (second.data / "notes").unlink()
     assert len(members(first)) == 1
+
+
+def servers_join_at_once(first: Server, top: Path) -> None:
+    servers = [Server(top, number, PACKAGED) for number in range(11, 15)]
+    with ThreadPoolExecutor(len(servers)) as pool:
+        ids = sorted(pool.map(lambda server: json.loads(server.join("--json"))["node"], servers))
+    assert ids == [2, 3, 4, 5] and len(members(first)) == 5
+    for node in ids:
+        first.ask("member", "remove", node)
 
 
 def an_interrupted_join_goes_on(first: Server, second: Server) -> None:
@@ -184,6 +212,26 @@ def a_witness_joins(first: Server, third: Server) -> None:
     assert row["witness"] and row["role"] != "learner", row
 
 
+def a_pair_becomes_healthy(first: Server, third: Server) -> None:
+    said = subprocess.run([TORC, "server", "join", SEED, "--config", third.config, "--timeout", "30"],
+                          capture_output=True, text=True, check=True).stderr
+    assert "read-only while one of its servers is down" in said, said
+    first.ask(*re.findall("run: torc (.*)", said)[0].split())
+    wait_until(lambda: [row["heads"] for row in members(first)] == [4, 4, 0])
+    wait_until(lambda: json.loads(first.ask("status", "--json"))["health"] == "ok")
+
+
+def a_small_member_joins_a_whole_cluster(fourth: Server) -> None:
+    """The others can hold all replicas, unless it begins a rack that needs one of each."""
+    fourth.join("--memory", "300MiB", "--dry-run")
+    fourth.is_refused("would shrink from", "--memory", "300MiB", "--rack", "zone-b")
+
+
+def found_can_be_repeated(first: Server) -> None:
+    before = first.files()
+    assert "serves at" in first.command("found", SEED) and first.files() == before
+
+
 def a_staged_member_gets_no_data(first: Server, fourth: Server) -> None:
     first.ask("cluster", "replace", 2, 5, "--address", fourth.address, "--name", "e")
     fourth.join()
@@ -192,9 +240,14 @@ def a_staged_member_gets_no_data(first: Server, fourth: Server) -> None:
     assert members(first)[3]["state"] == "staged"
 
 
-def a_member_keeps_its_directory(second: Server) -> None:
+def a_member_keeps_its_directory(first: Server, second: Server) -> None:
+    second.is_refused("to move it to 127.0.1.9, stop it", "--address", "127.0.1.9")
+    assert "serves as member 2" in second.command("found", second.address, status=1)
     second.stop()
-    second.is_refused("cluster with other members", "--address", "127.0.1.9")
+    wait_until(lambda: members(first)[1]["state"] == "down")
+    assert "would move member 2" in second.join("--address", "127.0.1.9", "--dry-run")
+    said = first.command("join", SEED, status=1)
+    assert "not survive another failure" in said and "member 2 (n2) is down" in said, said
     assert "cluster with other members" in second.command("found", second.address, status=1)
     shutil.rmtree(second.data)
     end = time.monotonic() + PATIENCE_S
@@ -229,10 +282,14 @@ def main() -> None:
             listen_empties_no_bucket(first)
             files_keep_their_comments(second)
             mistakes_change_nothing(first, second)
+            servers_join_at_once(first, Path(top))
             an_interrupted_join_goes_on(first, second)
             a_witness_joins(first, third)
+            a_pair_becomes_healthy(first, third)
+            a_small_member_joins_a_whole_cluster(fourth)
+            found_can_be_repeated(first)
             a_staged_member_gets_no_data(first, fourth)
-            a_member_keeps_its_directory(second)
+            a_member_keeps_its_directory(first, second)
             a_reinstalled_server_starts_no_second_cluster(second)
         finally:
             for server in fourth, third, second, first:

@@ -116,16 +116,8 @@ static bool take_off(struct membership *m, struct quota_fit_member *member,
             able[i].workers = 0;
     }
     const bool fits = quota_fit_divide(&in, class->kv_blocks > 0 ? class->kv_blocks : 1, share);
-    for (uint16_t i = 0; i < in.members; i++) {
-        if (share[i] == 0)
-            continue;
-        TORC_ASSERT(member[i].workers > 0);
-        const uint32_t one_more = share[i] / member[i].workers + 1;
-        const uint32_t vnodes = one_more < class->partitions ? one_more : class->partitions;
-        const uint64_t blocks = (uint64_t)vnodes * class->kv_blocks;
-        member[i].slots = member[i].slots > vnodes ? member[i].slots - vnodes : 0;
-        member[i].blocks = member[i].blocks > blocks ? member[i].blocks - (uint32_t)blocks : 0;
-    }
+    for (uint16_t i = 0; i < in.members; i++)
+        quota_fit_take_off(&member[i], share[i], class->partitions, class->kv_blocks);
     return fits;
 }
 

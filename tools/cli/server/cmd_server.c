@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/config/units.h"
 #include "engine/ring/naming.h"
 #include "tools/cli/server/server.h"
 
@@ -69,6 +70,7 @@ CLI_TAKE(take_config, options.config = value)
 CLI_TAKE(take_keys, options.keys = value)
 CLI_TAKE(take_address, options.address = value)
 CLI_TAKE(take_witness, options.is_witness = true)
+CLI_TAKE(take_accept_shrink, options.accepts_shrink = true)
 CLI_TAKE(take_dry_run, options.is_dry_run = true)
 CLI_TAKE_NUMBER(take_node, options.node, 1, UINT32_MAX)
 CLI_TAKE_NUMBER(take_replace, options.replaces, 1, UINT32_MAX)
@@ -90,6 +92,18 @@ static const char *take_rack(struct cli *cli, const char *value)
     return ring_rack_read(value, &rack) ? NULL : "must be a number up to 65535, or a name";
 }
 
+/* The file's own check decides whether the amount is within its limits. */
+static const char *take_memory(struct cli *cli, const char *value)
+{
+    const size_t digits = strspn(value, "0123456789");
+    uint64_t bytes;
+    (void)cli;
+    options.memory = value;
+    return (digits > 0 && strcmp(value + digits, "%") == 0) || units_size(value, &bytes)
+               ? NULL
+               : "must be a size such as 48GiB, or a share of this server such as 80%";
+}
+
 static const struct cli_row rows[] = {
     {"--keys", "FILE", "a copy of the cluster's key file, to be installed (the node's own)", 0,
         take_keys},
@@ -100,6 +114,10 @@ static const struct cli_row rows[] = {
     {"--witness", NULL, "the node only votes, and holds no data", 0, take_witness},
     {"--node", "N", "the new member's number (one above the highest)", 0, take_node},
     {"--name", "TEXT", "the new member's name (n and its number, such as n4)", 0, take_name},
+    {"--memory", "SIZE", "all that the node may take, such as 48GiB or 80% (as in its file)", 0,
+        take_memory},
+    {"--accept-shrink", NULL, "join even if that shrinks the cluster's store by more than a tenth",
+        0, take_accept_shrink},
     {"--workers", "N", "number of its worker threads (as in its file, or as the replaced member)",
         0, take_workers},
     {"--rack", "RACK", "name or number of its rack (likewise)", 0, take_rack},
@@ -109,12 +127,15 @@ static const struct cli_row rows[] = {
     {0}};
 
 static const struct cli_subcommand subcommands[] = {
-    {"listen", "ADDRESS", "", run, LISTEN,
+    {"listen", "ADDRESS [--memory SIZE] [--workers N]", "--memory --workers", run, LISTEN,
         "lets other machines reach this cluster of one node at that address; it keeps its data"},
-    {"join", "SEED [--keys FILE] [--replace N] [--witness]",
-        "--keys --address --replace --witness --node --name --workers --rack", run, JOIN,
+    {"join", "SEED [--keys FILE] [--memory SIZE] [--workers N] [--replace N] [--witness]",
+        "--keys --address --replace --witness --node --name --memory --accept-shrink --workers "
+        "--rack",
+        run, JOIN,
         "makes this server a member of the cluster at SEED, and waits until it has its data; at "
-        "the address of a member that is down, it takes that member's place"},
+        "the address of a member that is down, it takes that member's place; a member "
+        "whose server has a new address moves there"},
     {"found", "ADDRESS [--keys FILE]", "--keys", run, FOUND,
         "begins a new, empty cluster at that address, with the configuration of one that is lost"},
     {0}};
@@ -129,14 +150,18 @@ const struct cli_verb cli_verbs_server[] = {
             "torcd.\n\n"
             "join and found delete the cluster that the package has started on this server. They "
             "refuse if it has keys, buckets, accounts or other members.\n\n"
+            "From three members on, join succeeds only once the cluster would survive another "
+            "failure. Otherwise it says what is missing, and the node stays a member. If the node "
+            "does not come up, join removes the member that it has added.\n\n"
             "If a command is interrupted, repeat it. --timeout limits the wait for each answer, "
             "and not the copy of the data.",
         .subcommands = subcommands,
         .fields = CLI_ITEMS({"node, name, address", "this server's member"},
             {"done", "false after a dry run, or if you have to start torcd and repeat the command"},
             {"steps", "what was done, or would be"}, {"config", "the text of the configuration"}),
-        .examples = CLI_ITEMS({"server listen 10.0.0.1", "on the first server"},
-            {"server join 10.0.0.1 --keys keys", "on each further one"},
+        .examples = CLI_ITEMS(
+            {"server listen 10.0.0.1 --memory 80% --workers 4", "on the first server"},
+            {"server join 10.0.0.1 --keys keys --memory 80% --workers 4", "on each further one"},
             {"server join 10.0.0.1 --keys keys --replace 3", "on the successor of member 3"}),
         .also = "init bootstrap listen",
         .options = CLI_JSON | CLI_TIMEOUT,

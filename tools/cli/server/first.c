@@ -10,10 +10,19 @@
 
 #include "tools/cli/server/server.h"
 
+#define PARTITIONS_PER_WORKER 8u /* with fewer, the workers' loads are uneven */
+
 static bool moves(const struct server *server)
 {
     return !address_equals(
         server->self.member.address, server->before.member[server->before.self].address);
+}
+
+/* A member of a larger cluster is not restarted unasked, since another one may be down. */
+static bool needs_restart(struct server *server)
+{
+    return !server->own.is_running || server->own.is_silent || moves(server) ||
+           (server->own.members == 1 && node_file_resizes(server));
 }
 
 /* False if the command has to end here. That is no failure if the operator starts the node. */
@@ -42,7 +51,7 @@ static bool forbid_forming(struct server *server)
 /* Writes the edited file, and lets the node run with it. */
 static bool serve(struct server *server)
 {
-    const bool serves = server->own.is_running && !server->own.is_silent && !moves(server);
+    const bool serves = !needs_restart(server);
     if (!serves && !(forbid_forming(server) && node_file_write(server) && restart_and_wait(server)))
         return false;
     if (!forbid_forming(server))
@@ -60,9 +69,11 @@ static bool serve(struct server *server)
 
 static bool take_address(struct server *server)
 {
-    if (!own_address_take(server, server->cli->argument[0]) || !own_address_check(server))
+    if (!own_address_take(server, server->cli->argument[0]))
         return false;
     node_file_set_self(server);
+    if (!own_address_check(server))
+        return false;
     if (server->keys_text == NULL && access(server->keys_path, F_OK) != 0)
         cli_say(server->cli,
             "warning: there is no %s, so whoever reaches the node can read and change all data: "
@@ -71,16 +82,39 @@ static bool take_address(struct server *server)
     return true;
 }
 
+/* Checks the new memory and workers of a node that keeps its data. */
+static bool check_size(struct server *server)
+{
+    const struct own_node *own = &server->own;
+    const long long stored = (long long)own->stored_bytes;
+    char sizes[2][32];
+    if (!start_check(server))
+        return false;
+    if (stored > server_store_bytes(server))
+        return SERVER_FAIL(server, CLI_NO,
+            "the node holds %s of keys, and would have memory for %s: give more with --memory",
+            status_size(stored, sizes[0]), status_size(server_store_bytes(server), sizes[1]));
+    if (!needs_restart(server))
+        server_say(server, "the new memory and workers count from the node's next start on");
+    if (own->has_cluster && own->partitions < PARTITIONS_PER_WORKER * server->store.workers)
+        cli_say(server->cli,
+            "warning: the cluster has %u partitions, which are few for %u workers: see "
+            "\"Partitions\" in sizing.md",
+            own->partitions, server->store.workers);
+    return true;
+}
+
 bool server_listen(struct server *server)
 {
     const struct own_node *own = &server->own;
     const struct host_config *file = &server->before;
-    if (!take_address(server))
+    if (!take_address(server) || !node_file_check(server))
         return false;
     if (own->members > 1 || file->members > 1) {
         if (moves(server) || !own->has_cluster)
             return SERVER_FAIL(server, CLI_NO,
-                "this node has other members: see \"Members that move\" in addresses.md");
+                "this node has other members: use torc server join, or see \"Members that move\" "
+                "in addresses.md");
     } else if (!own->is_running && !own->has_cluster && file->cluster.never_forms != 0) {
         return SERVER_FAIL(server, CLI_NO,
             "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
@@ -89,11 +123,14 @@ bool server_listen(struct server *server)
     const char *bucket = own->memory_bucket;
     if (!own->has_cluster && file->cluster.durability != RING_DURABILITY_DISK)
         bucket = "default";
-    if (own->is_running && bucket[0] != 0 && (moves(server) || own->is_silent))
+    if (own->is_running && bucket[0] != 0 && needs_restart(server))
         return SERVER_FAIL(server, CLI_NO,
             "the node has to restart, and the keys of bucket %s are only in memory: first run torc "
             "bucket change %s --durability disk, or stop the node if you do not need them",
             bucket, bucket);
+    if (node_file_resizes(server) ? !check_size(server)
+                                  : needs_restart(server) && !start_check(server))
+        return false;
     const bool becomes_reachable = own->members <= 1 && (!own->is_running || moves(server));
     return (!becomes_reachable || former_cluster_is_silent(server)) && serve(server);
 }
@@ -122,12 +159,13 @@ bool server_found(struct server *server)
     const struct own_node *own = &server->own;
     if (!node_file_check_keys(server) || !take_address(server))
         return false;
-    const bool is_repeated = own->is_running && own->members == 1 && server->before.members == 1 &&
+    /* Others may have joined since. A file from a lost cluster would list them. */
+    const bool is_repeated = own->is_running && own->has_cluster && server->before.members == 1 &&
                              !moves(server) && server->keys_text == NULL;
     if (is_repeated)
         return serve(server);
     edit_to_begin_alone(server);
-    return node_file_check(server) && own_node_check_unused(server) &&
+    return node_file_check(server) && start_check(server) && own_node_check_unused(server) &&
            former_members_are_gone(server) && former_cluster_is_silent(server) &&
            own_node_discard(server) && node_file_write_keys(server) && serve(server);
 }

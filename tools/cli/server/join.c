@@ -2,9 +2,13 @@
  *
  * Makes the node on this machine a member of a running cluster.
  *
- * Its address says which member it is. If a member that is down has that address, the node takes
- * its place: either its server was replaced, or an earlier run of this command was interrupted.
- * Otherwise it becomes a new member.
+ * If its data directory is that of a member, it is that member, at whatever address. Otherwise, if
+ * a member that is down has its address, it takes that member's place: either the server was
+ * replaced, or an earlier run of this command was interrupted. Otherwise it becomes a new member.
+ *
+ * A join has three parts. `plan` makes all checks, and changes nothing. `start_node` changes this
+ * server, and waits until the node is up; if that fails, a member that was added is removed again.
+ * From then on the node stays a member, and server_follow waits for its data.
  */
 #include <string.h>
 
@@ -23,8 +27,11 @@ struct join {
     struct status status; /* the leader's */
     struct ring_member member[TORC_NODES_MAX];
     uint32_t members;
-    bool is_member; /* the cluster lists this node */
-    bool has_state; /* and the node's data directory is of this cluster */
+    bool is_member;     /* the cluster listed this node before */
+    bool has_state;     /* and the node's data directory is of this cluster */
+    bool has_added;     /* this run has added the member */
+    bool has_discarded; /* this run has emptied the data directory */
+    uint32_t refused;   /* the id that the leader has last refused to add; 0: none */
 };
 
 static bool is_down(const struct join *join, uint32_t id)
@@ -46,6 +53,7 @@ static const struct ring_member *member_of(const struct join *join, uint32_t id)
 static void read_members(struct join *join)
 {
     const json_t *rows = json_object_get(join->status.json, "members");
+    join->members = 0;
     for (size_t i = 0; i < json_array_size(rows) && i < TORC_NODES_MAX; i++) {
         const json_t *row = json_array_get(rows, i);
         struct ring_member *member = &join->member[join->members++];
@@ -88,10 +96,10 @@ static bool ask_leader(struct join *join)
     const struct cli *cli = server->cli;
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
     char why[STATUS_TEXT_BYTES];
-    while (!(join->status = status_ask(join->client, cli->timeout_ns)).leads &&
-           cli_now_ns() < until_ns) {
-        status_free(&join->status);
+    server_ask_status(server, join->client, &join->status);
+    while (!join->status.leads && cli_now_ns() < until_ns) {
         cli_sleep_ns(SERVER_POLL_NS);
+        server_ask_status(server, join->client, &join->status);
     }
     const json_t *json = join->status.json;
     if (!status_check(cli, &join->status, &server->exit))
@@ -148,9 +156,9 @@ static bool take_place_of(struct join *join, const struct ring_member *member)
         (options->name != NULL && strcmp(options->name, member->name) != 0) ||
         (options->is_witness && !member->is_witness))
         return SERVER_FAIL(server, CLI_NO,
-            "member %u (%s) has this address: to take its place, leave out --node, --name and "
+            "member %u (%s) has this %s: to take its place, leave out --node, --name and "
             "--witness, or else remove it first",
-            member->id, member->name);
+            member->id, member->name, join->has_state ? "data directory" : "address");
     if (!join->has_state && !is_down(join, member->id))
         return SERVER_FAIL(server, CLI_NO,
             "member %u (%s) is up at %s: give another --address, or wait until it counts as down",
@@ -160,6 +168,35 @@ static bool take_place_of(struct join *join, const struct ring_member *member)
     self->id = member->id;
     self->is_witness = member->is_witness;
     memcpy(self->name, member->name, sizeof self->name);
+    return true;
+}
+
+/* Returns the member whose data directory this is, or NULL. A directory that knows no other member
+ * is an old copy from before the cluster grew. */
+static const struct ring_member *member_by_directory(const struct join *join)
+{
+    const struct own_node *own = &join->server->own;
+    return own_node_is_of_cluster(join) && own->members > 1 ? member_of(join, own->id) : NULL;
+}
+
+/* The leader writes the new address when the node shows up there with the member's disk. */
+static bool may_move(
+    struct join *join, const struct ring_member *member, const struct ring_member *here)
+{
+    struct server *server = join->server;
+    if (server->own.is_running)
+        return SERVER_FAIL(server, CLI_NO,
+            "torcd runs here as member %u (%s): to move it to %s, stop it, and repeat this command",
+            member->id, member->name, server->self.host);
+    if (!is_down(join, member->id))
+        return SERVER_FAIL(server, CLI_NO,
+            "%s is of member %u (%s), which is up at %s. If it has just stopped, repeat this "
+            "command. If this server is a clone, empty that directory first",
+            server->before.data_dir, member->id, member->name, address_text(member->address).text);
+    if (here != NULL && !is_down(join, here->id))
+        return SERVER_FAIL(server, CLI_NO,
+            "member %u (%s) is up at %s: give another --address, or wait until it counts as down",
+            here->id, here->name, address_text(here->address).text);
     return true;
 }
 
@@ -206,6 +243,10 @@ static bool choose_member(struct join *join)
     for (uint32_t i = 0; i < join->members; i++)
         if (address_equals(join->member[i].address, server->self.member.address))
             here = &join->member[i];
+    const struct ring_member *owner = member_by_directory(join);
+    if (owner != NULL && owner != here && !may_move(join, owner, here))
+        return false;
+    here = owner != NULL ? owner : here;
     if (here != NULL ? !take_place_of(join, here) : !become_new_member(join))
         return false;
     const struct ring_member *replaced = member_of(join, options->replaces);
@@ -224,8 +265,6 @@ static bool choose_member(struct join *join)
                 predecessor->id);
         inherit(server, predecessor);
     }
-    if (options->workers != 0)
-        server->self.member.workers = options->workers;
     if (options->rack != NULL) {
         const bool is_number = options->rack[strspn(options->rack, "0123456789")] == 0;
         (void)ring_rack_read(options->rack, &server->self.member.rack);
@@ -235,7 +274,7 @@ static bool choose_member(struct join *join)
     return true;
 }
 
-/* ---- the steps ---- */
+/* ---- the checks ---- */
 
 /* A member keeps its settings, since the operator may be changing them node by node. */
 static bool edit_file(struct join *join)
@@ -245,24 +284,35 @@ static bool edit_file(struct join *join)
     node_file_set_members(server, join->member, join->members);
     yaml_text_set(&server->file, "cluster.form", "never");
     return (join->has_state || node_file_set_settings(server, join->status.json)) &&
-           node_file_check(server);
+           node_file_check(server) && own_address_check(server); /* now with all its workers */
 }
 
-static void warn_of_memory(const struct join *join)
+/* True if the node runs as a member already. It is then not restarted. */
+static bool serves(const struct join *join)
 {
-    const struct server *server = join->server;
-    const long long own = (long long)(server->before.total_bytes != 0 ? server->before.total_bytes
-                                                                      : server->before.kv_bytes);
-    const long long leaders = status_number(join->status.json, "store.quota");
-    char sizes[2][32];
-    if (!server->self.member.is_witness && own < leaders / 2)
-        cli_say(server->cli,
-            "warning: this node has %s of memory, but the leader has %s for keys: raise "
-            "memory.total in %s",
-            status_size(own, sizes[0]), status_size(leaders, sizes[1]), server->options.config);
+    return join->has_state && join->server->own.is_running;
 }
 
-static bool add_member(struct join *join)
+static bool plan(struct join *join)
+{
+    struct server *server = join->server;
+    if (!ask_leader(join) || !choose_address(join) || !choose_member(join) || !edit_file(join))
+        return false;
+    const bool resizes = node_file_resizes(server);
+    if (serves(join) && !resizes)
+        return true;
+    if ((!join->has_state && !own_node_check_unused(server)) || !start_check(server))
+        return false;
+    return (join->has_state && !resizes) ||
+           store_size_check(server, join->status.json, client_ring_table(join->client));
+}
+
+/* ---- the changes ---- */
+
+enum entry { ENTRY_MADE, ENTRY_TAKEN, ENTRY_FAILED };
+
+/* ENTRY_TAKEN: another server may just have got this id, so the join has to be planned again. */
+static enum entry add_member(struct join *join, const char *member)
 {
     struct server *server = join->server;
     const struct ring_member *self = &server->self.member;
@@ -274,50 +324,119 @@ static bool add_member(struct join *join)
         .name = self->name,
         .flags = self->is_witness ? TORC_CHANGE_WITNESS : 0};
     struct torc_changed result = {0};
-    char member[128], why[STATUS_TEXT_BYTES];
-    snprintf(member, sizeof member, "%s %u (%s) at %s", self->is_witness ? "witness" : "member",
-        self->id, self->name, address_text(self->address).text);
-    if (join->is_member) {
-        (void)server_does(server, "take the place of", "taking the place of", member);
-        return true;
-    }
+    char why[STATUS_TEXT_BYTES];
     if (!server_does(server, "add", "adding", member))
-        return true;
+        return ENTRY_MADE;
     const int code = change_ask(server->cli, join->client, &what, &result, why);
-    if (code != 0 && result.status == TORC_STATUS_MISMATCH)
-        return SERVER_FAIL(server, CLI_NO,
-            "%s. If another server has just joined, repeat this command", result.text);
-    return code == 0 || server_ends(server, change_exit(server->cli, code, &result, why));
+    join->has_added = code == 0;
+    if (join->has_added)
+        return ENTRY_MADE;
+    if (result.status == TORC_STATUS_MISMATCH && self->id != join->refused) {
+        join->refused = self->id;
+        return ENTRY_TAKEN;
+    }
+    server->exit = change_exit(server->cli, code, &result, why);
+    return ENTRY_FAILED;
+}
+
+/* The leader may still refuse, so this comes before any change to this server. */
+static enum entry enter(struct join *join)
+{
+    struct server *server = join->server;
+    const struct ring_member *self = &server->self.member;
+    char member[128];
+    snprintf(member, sizeof member, "%s %u (%s) %s %s", self->is_witness ? "witness" : "member",
+        self->id, self->name, join->has_state ? "to" : "at", address_text(self->address).text);
+    if (!join->is_member)
+        return add_member(join, member);
+    if (!join->has_state)
+        (void)server_does(server, "take the place of", "taking the place of", member);
+    else if (!address_equals(member_of(join, self->id)->address, self->address))
+        (void)server_does(server, "move", "moving", member);
+    return ENTRY_MADE;
+}
+
+/* Servers that join at the same moment choose the same id, and all but one have to try again. */
+static bool plan_and_enter(struct join *join)
+{
+    for (unsigned attempt = 0; attempt < TORC_NODES_MAX; attempt++) {
+        const enum entry entry = plan(join) ? enter(join) : ENTRY_FAILED;
+        if (entry != ENTRY_TAKEN)
+            return entry == ENTRY_MADE;
+        if (!node_file_read(join->server))
+            return false;
+    }
+    return SERVER_FAIL(join->server, CLI_NO, "the members keep changing: repeat this command");
+}
+
+/* False after a dry run, and if the operator has yet to start the node. */
+static bool can_follow(const struct join *join)
+{
+    return !join->server->options.is_dry_run && (serves(join) || join->server->has_systemd);
+}
+
+static bool start_node(struct join *join)
+{
+    struct server *server = join->server;
+    /* A member that serves has a good key file, which may be newer than the given copy. */
+    if (serves(join)) {
+        if (node_file_resizes(server))
+            server_say(server, "the new memory and workers count from the node's next start on");
+        return node_file_write(server);
+    }
+    /* The service may be waiting for the address that the server no longer has. */
+    if (join->has_state ? server->has_systemd && !systemd_stop(server) : !own_node_discard(server))
+        return false;
+    join->has_discarded = !join->has_state;
+    return node_file_write_keys(server) && node_file_write(server) && systemd_restart(server) &&
+           (!can_follow(join) || server_await_start(server, join->client));
+}
+
+/* A member that has replicas already leaves only once it has handed them over. */
+static bool await_removal(struct join *join)
+{
+    const struct server *server = join->server;
+    const uint64_t until_ns = cli_now_ns() + SERVER_START_NS;
+    for (; cli_now_ns() < until_ns; cli_sleep_ns(SERVER_POLL_NS)) {
+        server_ask_status(server, join->client, &join->status);
+        if (join->status.leads && status_member(&join->status, server->self.member.id) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Leaves the cluster as it was, and this server ready for another attempt. */
+static void take_back(struct join *join)
+{
+    struct server *server = join->server;
+    const uint32_t id = server->self.member.id;
+    const int exit = server->exit;
+    if (!server_remove_member(server, join->client, id) || !await_removal(join))
+        cli_say(server->cli,
+            "member %u is still listed: repeat this command, or run torc member remove %u", id, id);
+    else if (!join->has_discarded || own_node_forget(server))
+        cli_say(server->cli, "this server has not joined, and the cluster has its former members");
+    server->exit = exit;
 }
 
 static bool carry_out(struct join *join)
 {
     struct server *server = join->server;
-    if (!join->has_state) {
-        if (!own_node_check_unused(server))
-            return false;
-        warn_of_memory(join);
-        /* The leader may still refuse, so the member is added before anything here changes. */
-        if (!add_member(join) || !own_node_discard(server))
-            return false;
-    }
-    /* A member that serves has a good key file, which may be newer than the given copy. */
-    const bool serves = server->own.is_running;
-    if ((!serves && !node_file_write_keys(server)) || !node_file_write(server) ||
-        (!serves && !systemd_restart(server)))
+    if (!start_node(join)) {
+        if (join->has_added)
+            take_back(join);
         return false;
+    }
     if (server->options.is_dry_run && member_of(join, server->options.replaces) != NULL)
         server_say(server, "would remove member %u", server->options.replaces);
-    return server->options.is_dry_run || (!serves && !server->has_systemd) ||
-           server_follow(server, join->client);
+    return !can_follow(join) || server_follow(server, join->client);
 }
 
 bool server_join(struct server *server)
 {
     struct join join = {.server = server};
     const bool is_fine = node_file_check_keys(server) && reach_cluster(&join) &&
-                         ask_leader(&join) && choose_address(&join) && choose_member(&join) &&
-                         edit_file(&join) && carry_out(&join);
+                         plan_and_enter(&join) && carry_out(&join);
     status_free(&join.status);
     torc_client_close(join.client);
     return is_fine;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Edits a node's torc.yaml, and installs its key file. A value that already has the wanted meaning
- * stays as the operator wrote it. Each file is replaced in one step, and keeps its owner and mode.
+ * stays as the operator wrote it. Each file is replaced in one step, and keeps its owner, mode and
+ * ACL. Only a file that is a mount point, as in a container, has to be overwritten.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +12,8 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "drivers/config/nearest.h"
@@ -18,6 +21,7 @@
 #include "tools/cli/server/server.h"
 
 #define MEMBERS        "cluster.members"
+#define ACL            "system.posix_acl_access"
 #define FILE_BYTES_MAX (1u << 20)
 #define VALUE_BYTES    (ENDPOINT_NAME_BYTES + 2u)
 
@@ -52,11 +56,45 @@ static bool cannot_write(struct server *server, const char *path)
         errno == EACCES || errno == EPERM ? "; try sudo" : "");
 }
 
+/* Kernels before 5.8 do not tell. There, the rename fails with EBUSY. */
+static bool is_mount_point(const char *path)
+{
+    struct statx about;
+    return statx(AT_FDCWD, path, 0, 0, &about) == 0 &&
+           (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
 static bool may_replace(struct server *server, const char *path)
 {
     char target[PATH_MAX];
     resolve(path, target);
-    return access(dirname(target), W_OK) == 0 || cannot_write(server, path);
+    return access(is_mount_point(target) ? target : dirname(target), W_OK) == 0 ||
+           cannot_write(server, path);
+}
+
+/* The space is taken first, so that a full disk leaves the old text. */
+static bool overwrite(struct server *server, const char *path, const char *text)
+{
+    const off_t bytes = (off_t)strlen(text);
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return cannot_write(server, path);
+    const bool has_space = fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, bytes) == 0 || errno == EOPNOTSUPP;
+    const bool is_written = (has_space && dprintf(fd, "%s", text) >= 0 &&
+                                ftruncate(fd, bytes) == 0 && fsync(fd) == 0) ||
+                            cannot_write(server, path);
+    close(fd);
+    return is_written;
+}
+
+/* True also if the file has no ACL, or does not exist. */
+static bool copy_acl(const char *path, int fd)
+{
+    char acl[XATTR_SIZE_MAX];
+    const ssize_t bytes = getxattr(path, ACL, acl, sizeof acl);
+    if (bytes < 0)
+        return errno == ENODATA || errno == ENOENT || errno == EOPNOTSUPP;
+    return fsetxattr(fd, ACL, acl, (size_t)bytes, 0) == 0;
 }
 
 /* `like` gives the owner and mode of a file that does not exist yet. */
@@ -64,16 +102,22 @@ static bool replace(struct server *server, const char *path, const char *text, s
 {
     char target[PATH_MAX], draft[PATH_MAX + 8];
     resolve(path, target);
+    if (is_mount_point(target))
+        return overwrite(server, path, text);
     (void)stat(target, &like);
     snprintf(draft, sizeof draft, "%s.XXXXXX", target);
     const int fd = mkostemp(draft, O_CLOEXEC);
     if (fd < 0)
         return cannot_write(server, path);
-    const bool is_written =
-        dprintf(fd, "%s", text) >= 0 && fchown(fd, like.st_uid, like.st_gid) == 0 &&
-        fchmod(fd, like.st_mode & 07777) == 0 && fsync(fd) == 0 && rename(draft, target) == 0;
+    const bool is_written = dprintf(fd, "%s", text) >= 0 &&
+                            fchown(fd, like.st_uid, like.st_gid) == 0 &&
+                            fchmod(fd, like.st_mode & 07777) == 0 && copy_acl(target, fd) &&
+                            fsync(fd) == 0 && rename(draft, target) == 0;
+    const bool is_busy = !is_written && errno == EBUSY;
     const int folder = is_written ? open(dirname(target), O_RDONLY | O_CLOEXEC) : -1;
-    const bool is_synced = (folder >= 0 && fsync(folder) == 0) || cannot_write(server, path);
+    const bool is_synced = is_busy
+                               ? overwrite(server, path, text)
+                               : (folder >= 0 && fsync(folder) == 0) || cannot_write(server, path);
     if (folder >= 0)
         close(folder);
     if (!is_written)
@@ -173,6 +217,14 @@ static void insert_entry(struct server *server, uint32_t index, const struct ser
 
 void node_file_set_self(struct server *server)
 {
+    const struct server_options *options = &server->options;
+    if (options->workers != 0)
+        server->self.member.workers = options->workers;
+    if (options->memory != NULL) {
+        yaml_text_set(&server->file, "memory.total", options->memory);
+        if (yaml_text_has(&server->file, "memory.kv")) /* they exclude each other */
+            yaml_text_set(&server->file, "memory.kv", "~");
+    }
     node_file_set_number(server, "node", server->self.member.id);
     update_entry(server, server->before.self, &server->self);
 }
@@ -218,7 +270,7 @@ void node_file_set_members(
 
 /* ---- settings ---- */
 
-static bool parse_edited(struct server *server, struct host_config *config)
+bool node_file_parse(struct server *server, struct host_config *config)
 {
     char why[HOST_ERROR_BYTES];
     const struct yaml_text *file = &server->file;
@@ -296,7 +348,7 @@ bool node_file_set_settings(struct server *server, const json_t *status)
     struct host_config edited;
     set_differing(server, &server->before, wanted);
     yaml_text_set(&server->file, "cluster.replicas", status_text(wanted, "cluster.replicas"));
-    bool is_fine = parse_edited(server, &edited);
+    bool is_fine = node_file_parse(server, &edited);
     if (is_fine) {
         set_differing(server, &edited, wanted); /* some defaults follow other keys */
         if (edited.cluster.membership == HOST_MEMBERSHIP_STATIC)
@@ -319,6 +371,9 @@ bool node_file_read(struct server *server)
     const char *path = server->options.config;
     char why[HOST_ERROR_BYTES];
     size_t bytes = 0;
+    host_config_free(&server->before);
+    free(server->file.text);
+    server->file.text = NULL;
     if (host_config_load(path, &server->before, why) != 0)
         return SERVER_FAIL(server, CLI_USAGE, "%s%s", why,
             access(path, F_OK) != 0 ? "; install torc-server, or name a file with --config" : "");
@@ -336,10 +391,22 @@ bool node_file_read(struct server *server)
     return true;
 }
 
+bool node_file_resizes(struct server *server)
+{
+    const struct host_config *before = &server->before;
+    struct host_config edited;
+    if (!node_file_parse(server, &edited))
+        return false;
+    const bool differs = edited.total_bytes != before->total_bytes ||
+                         edited.member[edited.self].workers != before->member[before->self].workers;
+    host_config_free(&edited);
+    return differs;
+}
+
 bool node_file_check(struct server *server)
 {
     struct host_config edited;
-    if (!parse_edited(server, &edited))
+    if (!node_file_parse(server, &edited))
         return false;
     host_config_free(&edited);
     return !server->file.is_changed || may_replace(server, server->options.config);

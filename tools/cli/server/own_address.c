@@ -121,10 +121,9 @@ bool own_address_choose(struct server *server, struct torc_addr peer)
 bool own_address_check(struct server *server)
 {
     const struct ring_member *self = &server->self.member;
-    const struct torc_addr former = server->before.member[server->before.self].address;
-    if (server->own.is_running && address_equals(former, self->address))
-        return true;
-    for (uint16_t i = 0; i < self->workers; i++) {
+    const struct ring_member *former = &server->before.member[server->before.self];
+    const bool has_ports = server->own.is_running && address_equals(former->address, self->address);
+    for (uint16_t i = has_ports ? former->workers : 0; i < self->workers; i++) {
         const struct torc_addr at = {self->address.ip, (uint16_t)(self->address.port + i)};
         const int error = try_to_listen(server, at);
         if (error == EADDRNOTAVAIL)

@@ -91,7 +91,9 @@ bool own_node_ask(struct server *server, struct torc_addr address, uint64_t time
         struct own_node *own = &server->own;
         own->has_cluster = true;
         own->cluster = client_ring_table(client)->cluster;
+        own->stored_bytes = (uint64_t)status_number(status, "store.bytes");
         own->generation = (uint32_t)status_number(status, "cluster.generation");
+        own->partitions = (uint32_t)status_number(status, "cluster.partitions");
         own->members = (uint32_t)json_array_size(json_object_get(status, "members"));
         snprintf(own->memory_bucket, sizeof own->memory_bucket, "%s", bucket_in_memory(status));
         own->shows_data = status_number(status, "store.keys") != 0 ||
@@ -118,7 +120,8 @@ static bool open_stopped(struct server *server, struct stopped_node *node, struc
         .cluster = node->disk->identity.cluster,
         .id = node->disk->identity.node,
         .generation = raft_generation_of(node->term),
-        .members = state_members(state)};
+        .members = state_members(state),
+        .partitions = state->class[0].partitions};
     return true;
 }
 
@@ -196,6 +199,11 @@ static bool refuse(struct server *server, const char *why)
 /* `node`: NULL if it runs. */
 static bool is_unused(struct server *server, struct stopped_node *node)
 {
+    if (server->own.members > 1 && server->own.is_running)
+        return SERVER_FAIL(server, CLI_NO,
+            "the node here serves as member %u of a cluster with other members, so it is not "
+            "deleted: torc status shows that cluster",
+            server->own.id);
     if (server->own.members > 1)
         return refuse(server, "belongs to a cluster with other members");
     /* A replay does not find a partition whose first records are lost, and so sees no damage. */
@@ -292,4 +300,14 @@ bool own_node_discard(struct server *server)
     if (!may_go && was_running)
         (void)systemd_restart(server);
     return is_fine;
+}
+
+bool own_node_forget(struct server *server)
+{
+    if (server->has_systemd && !systemd_stop(server))
+        return false;
+    if (is_locked(server) || !has_file(server, DIRECTORY_IDENTITY))
+        return true;
+    server_say(server, "emptying %s", server->before.data_dir);
+    return delete_files(server);
 }

@@ -7,6 +7,9 @@
  *   join.c        join                 own_address.c  chooses and checks the node's address
  *   follow.c      waits for the copy   systemd.c      stops and starts torcd
  *   former.c      looks for a cluster that this server has belonged to
+ *   start_check.c could a node start with the new file?
+ *   store_size.c  would this node shrink the cluster's store?
+ *   survival.c    would the cluster survive one more failure?
  *
  * Each command first checks all that it can, and makes the new file in memory. Only then does it
  * change anything. It keeps no record of its steps: a repeated command finds out what is left to do
@@ -19,15 +22,16 @@
 
 #include "drivers/config/config.h"
 #include "drivers/keys/keys.h"
+#include "engine/placement/quota_fit.h"
 #include "tools/cli/admin/status.h"
 #include "tools/cli/server/yaml_text.h"
 
 /* 0 or NULL: the option was not given. */
 struct server_options {
-    const char *config, *keys, *address, *name, *rack;
+    const char *config, *keys, *address, *name, *rack, *memory;
     uint32_t node, replaces;
     uint16_t workers;
-    bool is_witness, is_dry_run;
+    bool is_witness, is_dry_run, accepts_shrink;
 };
 
 /* An entry of cluster.members. */
@@ -44,8 +48,8 @@ struct own_node {
     bool has_cluster;                    /* if so, the other fields describe that cluster */
     char memory_bucket[RING_NAME_BYTES]; /* one that a restart would empty; "": there is none */
     bool shows_data;                     /* false says nothing of a stopped node's keys */
-    uint64_t cluster;
-    uint32_t id, generation, members;
+    uint64_t cluster, stored_bytes;      /* the bytes of its keys are known only while it runs */
+    uint32_t id, generation, members, partitions;
 };
 
 struct server {
@@ -56,6 +60,7 @@ struct server {
     struct host_config before;            /* the file as it was found */
     struct yaml_text file;                /* as it is to be */
     struct server_entry self;             /* likewise */
+    struct quota_fit_member store;        /* likewise, once start_check has passed */
     struct own_node own;
     bool has_systemd; /* the service torcd runs the node of this file */
     bool is_done;     /* nothing is left to do */
@@ -78,16 +83,44 @@ static inline bool server_ends(struct server *server, int exit)
 #define SERVER_FAIL(server, status, ...)                                                           \
     server_ends(server, CLI_FAIL((server)->cli, status, __VA_ARGS__))
 
+static inline long long server_store_bytes(const struct server *server)
+{
+    return (long long)server->store.workers * server->store.blocks * QUOTA_BLOCK_BYTES;
+}
+
 /* ---- first.c, join.c, follow.c ---- */
 
 bool server_listen(struct server *server);
 bool server_found(struct server *server);
 bool server_join(struct server *server);
-/* Waits until this node has its data, and then removes the member that it replaces. */
+/* Replaces `status` with a new one, and lets the client's ring catch up with it. */
+void server_ask_status(
+    const struct server *server, struct torc_client *client, struct status *status);
+/* Waits until the leader counts this node as up. */
+bool server_await_start(struct server *server, struct torc_client *client);
+/* Waits until this node has its data, removes the member that it replaces, and waits until the
+ * cluster would survive a failure. */
 bool server_follow(struct server *server, struct torc_client *client);
+bool server_remove_member(struct server *server, struct torc_client *client, uint32_t id);
 
 #define SERVER_POLL_NS  UINT64_C(200000000)
 #define SERVER_START_NS UINT64_C(60000000000) /* for a node that was started to be up */
+
+/* ---- start_check.c, store_size.c, survival.c: `status` is the leader's ---- */
+
+/* Checks that a node could start here with the edited file, and sets `store`. */
+bool start_check(struct server *server);
+/* Checks that a new member with that `store` would not shrink the cluster's store. */
+bool store_size_check(struct server *server, const json_t *status, const struct ring *ring);
+
+enum survival_outlook { SURVIVAL_GIVEN, SURVIVAL_EXPECTED, SURVIVAL_NEEDS_OPERATOR };
+struct survival {
+    enum survival_outlook outlook;
+    char text[STATUS_TEXT_BYTES / 2]; /* what is missing, and what to do */
+};
+struct survival survival_judge(const json_t *status, const struct ring *ring);
+/* Prints what a failure would still cost, although the outlook is SURVIVAL_GIVEN. */
+void survival_warn(const struct server *server, const json_t *status, const struct ring *ring);
 
 /* ---- former.c ---- */
 
@@ -98,16 +131,21 @@ bool former_cluster_is_silent(struct server *server);
 
 /* ---- node_file.c ---- */
 
-/* Sets `before`, `file`, `self` and `keys_path`. */
+/* Sets `before`, `file`, `self` and `keys_path`. A second call discards all edits. */
 bool node_file_read(struct server *server);
 void node_file_set_number(struct server *server, const char *path, uint64_t number);
-/* Writes `self` into the file. Call it before node_file_set_members. */
+/* Writes `self` and the options' memory and workers into the file. Call it before
+ * node_file_set_members. */
 void node_file_set_self(struct server *server);
 /* Lists this node and those members, except a replaced one. */
 void node_file_set_members(
     struct server *server, const struct ring_member *member, uint32_t members);
 /* Takes over the cluster's settings from its leader's status. */
 bool node_file_set_settings(struct server *server, const json_t *status);
+/* True if the edited file, which must be valid, gives the node other memory or workers. */
+bool node_file_resizes(struct server *server);
+/* Reads the edited file. If true, the caller frees `config`. */
+bool node_file_parse(struct server *server, struct host_config *config);
 /* Checks that the edited file is valid, and can be written. */
 bool node_file_check(struct server *server);
 bool node_file_write(struct server *server);
@@ -138,6 +176,9 @@ bool own_node_ask(struct server *server, struct torc_addr address, uint64_t time
 bool own_node_check_unused(struct server *server);
 /* Stops the node, checks that again, and empties its data directory. */
 bool own_node_discard(struct server *server);
+/* Stops the node, and empties its data directory unchecked. Only for a node that this run of the
+ * command has started empty, and that the cluster has removed since. */
+bool own_node_forget(struct server *server);
 
 /* ---- systemd.c ---- */
 

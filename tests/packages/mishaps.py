@@ -1,0 +1,106 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""usage: mishaps.py TORCD TORC
+
+torc server on servers where something goes wrong, or is unusual. Needs root.
+"""
+import errno
+import json
+import os
+import shutil
+import struct
+import sys
+import tempfile
+from pathlib import Path
+
+from machines import ROOT, USER, Machine, enter_namespaces
+
+SIZE = "--memory 500MiB --workers 2"
+JOIN = f"torc server join 10.0.0.1 --keys keys --timeout 30 {SIZE}"
+ANY = 0xFFFFFFFF
+# user::rw-, user:USER:r--, group::---, mask::r--, other::---
+ACL = struct.pack("<I" + "HHI" * 5, 2, 1, 6, ANY, 2, 4, USER, 4, 0, ANY, 16, 4, ANY, 32, 0, ANY)
+
+
+def members(server: Machine) -> dict[int, dict]:
+    return {row["node"]: row for row in json.loads(server.repeat("torc status --json --timeout 30"))["members"]}
+
+
+def listen_takes_memory_and_workers(first: Machine) -> None:
+    first.run("sed -i 's/^  durability: .*/&\\n  voter_away: 5s/' /etc/torc/torc.yaml; systemctl restart torcd")
+    first.repeat("torc put fruit apple")
+    before = (first.etc / "torc.yaml").read_text()
+    assert "could not start" in first.attempt("torc server listen 10.0.0.1 --workers 8 --timeout 30").stdout
+    assert (first.etc / "torc.yaml").read_text() == before
+    first.run(f"torc server listen 10.0.0.1 --timeout 30 {SIZE}")
+    first.repeat("torc status --json | grep '\"workers\": 2'")
+    assert "total: 500MiB" in (first.etc / "torc.yaml").read_text()
+
+
+def a_failed_join_is_taken_back(first: Machine, second: Machine) -> None:
+    """The node cannot read its key file, which no check as root can see."""
+    second.run("chgrp 0 /etc/torc/keys")
+    done = second.attempt(JOIN)
+    assert done.returncode == 1 and "adding member 2" in done.stdout and "has not joined" in done.stdout, done
+    assert list(members(first)) == [1]
+
+
+def files_keep_their_acl_and_mount(second: Machine) -> None:
+    try:
+        os.setxattr(second.etc / "keys", "system.posix_acl_access", ACL)
+    except OSError as error:
+        assert error.errno == errno.EOPNOTSUPP
+        print("the ACL is not tested, since this file system has none")
+        second.run(f"chgrp {USER} /etc/torc/keys")
+    shutil.copy(ROOT / "debian/torc.yaml", second.home / "mounted.yaml")
+    second.run("echo >>/etc/torc/keys; mount --bind -o ro mounted.yaml /etc/torc/torc.yaml")
+    assert "cannot be written" in second.attempt(JOIN + " --dry-run").stdout
+    second.run("mount -o remount,bind,rw /etc/torc/torc.yaml")
+    said = second.run(JOIN)
+    assert "warning: a cluster of two members" in said and "writing /etc/torc/keys" in said, said
+    assert "node: 2" in (second.home / "mounted.yaml").read_text()
+
+
+def a_member_moves(first: Machine, second: Machine) -> None:
+    second.run("systemctl stop torcd; ip address flush dev eth0; ip address add 10.0.0.12/24 dev eth0")
+    first.repeat("torc member list | grep '10.0.0.2:.* down'")
+    said = second.run(JOIN)
+    assert "moving member 2 (n2) to 10.0.0.12:7400" in said and "deleting" not in said, said
+    assert [row["address"] for row in members(first).values()] == ["10.0.0.1:7400", "10.0.0.12:7400"]
+
+
+def a_successor_has_its_vote(first: Machine, third: Machine) -> None:
+    """It is a witness, so that no copy fills the time until the vote moves."""
+    third.run(JOIN)
+    third.run("systemctl kill torcd")
+    first.repeat("torc member list | grep '10.0.0.3:.* down'")
+    third.run("rm /var/lib/torc/*; ip address flush dev eth0; ip address add 10.0.0.4/24 dev eth0")
+    first.repeat("torc cluster min-members 1")
+    third.run(JOIN + " --witness")
+    assert members(first)[4]["role"] in ("voter", "leader")
+
+
+def main() -> None:
+    enter_namespaces()
+    os.umask(0o022)
+    with tempfile.TemporaryDirectory(prefix="torc-mishaps-", ignore_cleanup_errors=True) as folder:
+        servers = [Machine(Path(folder), Path(sys.argv[1]).resolve().parents[1], number) for number in (1, 2, 3)]
+        first, second, third = servers
+        try:
+            for server in second, third:
+                server.run("scp 10.0.0.1:/etc/torc/keys .")
+                server.repeat("torc count")
+            listen_takes_memory_and_workers(first)
+            a_failed_join_is_taken_back(first, second)
+            files_keep_their_acl_and_mount(second)
+            a_member_moves(first, second)
+            a_successor_has_its_vote(first, third)
+            assert first.repeat("torc get fruit") == "apple\n"
+        finally:
+            for server in servers:
+                print(server.folder.name, server.run("tail -n 15 ../log"), sep="\n")
+                server.destroy()
+
+
+if __name__ == "__main__":
+    main()
