@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/table/csv_layout.h"
 
+#include <ctype.h>
 #include <inttypes.h>
+#include <strings.h>
 
 #include "tools/cli/table/csv_columns.h"
 #include "tools/cli/table/doubt.h"
@@ -22,6 +24,7 @@ struct sample {
         uint64_t line;
         size_t cells, filled, width;
         bool has_values, has_only_names;
+        bool has_text;  /* a cell that is neither a figure nor missing */
         bool is_marked; /* it begins as a comment does */
         bool has_space; /* in that first cell, unlike "#id" */
     } row[SAMPLE_ROWS];
@@ -32,6 +35,18 @@ static bool has_comment_mark(struct torc_bytes text)
 {
     return (text.bytes >= 1 && memcmp(text.data, "#", 1) == 0) ||
            (text.bytes >= 2 && memcmp(text.data, "//", 2) == 0);
+}
+
+/* True for a number, date, time or boolean, but not for "12 Mill Lane". */
+static bool is_figure(struct torc_bytes cell)
+{
+    const char *text = cell.data;
+    if (strcasecmp(text, "true") == 0 || strcasecmp(text, "false") == 0)
+        return true;
+    for (size_t i = 0; i < cell.bytes; i++) /* exponents and times have these letters */
+        if (isalpha((unsigned char)text[i]) && strchr("eETZ", text[i]) == NULL)
+            return false;
+    return csv_is_value(cell);
 }
 
 static struct sampled_row row_describe(const struct csv_rows *rows)
@@ -47,6 +62,8 @@ static struct sampled_row row_describe(const struct csv_rows *rows)
     for (size_t i = 0; i < rows->cells; i++) {
         const struct torc_bytes cell = csv_rows_cell(rows, i);
         row.has_values |= cell.bytes != 0 && csv_is_value(cell);
+        row.has_text |=
+            cell.bytes != 0 && !is_figure(cell) && !csv_may_mean_no_value(rows->options, cell.data);
         lacks_name |= cell.bytes == 0 ? i != 0 : csv_may_mean_no_value(rows->options, cell.data);
     }
     row.has_only_names = !row.has_values && !lacks_name;
@@ -204,21 +221,36 @@ static bool is_evident_header(const struct sample *sample, size_t index)
     return index + 1 < sample->rows && sample->row[index].has_only_names;
 }
 
-/* True if all rows above that line are divided alike, and there are several. */
+static bool has_text_below(const struct sample *sample, size_t index)
+{
+    for (size_t i = index + 1; i < sample->rows; i++)
+        if (sample->row[i].has_text)
+            return true;
+    return false;
+}
+
+/* True if all rows above that line are divided alike, there are several, and the last one could be
+ * data, unlike "# day, month, year". */
 static bool is_table_above(const struct sample *sample, uint64_t line)
 {
     size_t count = 0;
     for (; count < sample->rows && sample->row[count].line < line; count++)
         if (sample->row[count].cells != sample->cells)
             return false;
-    return count > 1;
+    return count > 1 && (sample->row[count - 1].has_values || !sample->row[count - 1].has_space);
 }
 
 /*
  * Some programs write the header itself as a comment, as in "#id,name" or "# id,name". So a marked
  * line that could head the first unmarked row is left out only if it reads like a comment, and that
- * row is evidently a header. A line with a space reads like one unless it is worded as names are,
- * stands right above that row, and is the only one that fits.
+ * row is evidently a header. For a line with a space, the columns decide: names above nothing but
+ * figures are the header, whatever the line says. Where a column has text, those names may be a
+ * row, as in "# name,age" above "anna,unknown". The line then reads like a comment unless it is
+ * worded as names are, stands right above that row, and is the only one that fits.
+ *
+ * Leave this guess alone. The remaining cases have two readings, so any change that wins one file
+ * loses another, on which somebody's script relies (tests/lab/csv_headers.py). They get a warning,
+ * and --header decides them.
  */
 static bool are_comments(
     struct csv_rows *rows, const struct sample *below, struct marked_lines *marked)
@@ -228,6 +260,7 @@ static bool are_comments(
     const size_t header = header_find(below);
     const struct sampled_row *next = &below->row[header];
     const bool is_evident = is_evident_header(below, header);
+    const bool may_be_row = has_text_below(below, header);
     const struct sample all = sample_take(rows, below->separator, 0);
     if (header + 1 == below->rows && is_table_above(&all, marked->below))
         return false; /* the marked lines are the data, and the other one is a footer */
@@ -235,7 +268,8 @@ static bool are_comments(
         const struct sampled_row *row = &all.row[i];
         if (!may_head(row, next, rows->options->short_rows))
             continue;
-        const bool stands_as_header = row->line + 1 == next->line && marked->fitting == 0;
+        const bool stands_as_header =
+            may_be_row && row->line + 1 == next->line && marked->fitting == 0;
         const bool is_comment = row->has_space && (marked->end_with_prose || !stands_as_header);
         if (!is_evident || (!is_comment && row->has_only_names && row->cells > 1))
             return false;
