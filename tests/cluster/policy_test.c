@@ -151,6 +151,35 @@ static void settings_change_with_the_last_file_and_with_no_election(void **unuse
     world_destroy(world);
 }
 
+static void the_notice_names_the_witness_whose_file_is_lacking(void **unused)
+{
+    (void)unused;
+    for (unsigned is_stored = 0; is_stored < 2; is_stored++) {
+        (is_stored ? begin : begin_at_level_5)(world_shipped_pair());
+        edit_min_members(1, 2);
+        assert_true(!is_stored || status_has(1, "the files of node 2, node 3 (a witness); set"));
+        edit_min_members(2, 2);
+        for (unsigned id = 1; id <= 2; id++) {
+            assert_true(status_has(id, "it waits for the file of node 3 (a witness); set it"));
+            assert_false(status_has(id, "edit the file"));
+        }
+        edit_min_members(3, 2);
+        assert_true(min_members() == 2 && !has_notice(HEALTH_CLUSTER));
+        world_destroy(world);
+    }
+}
+
+static void a_file_that_was_left_behind_waits_for_no_other(void **unused)
+{
+    (void)unused;
+    begin(world_shipped());
+    for (unsigned id = 1; id <= NODES; id++)
+        edit_min_members(id, 1);
+    edit_min_members(3, 2);
+    assert_true(status_has(3, "edit the file, or run torc cluster min-members 2"));
+    world_destroy(world);
+}
+
 static void a_crash_of_the_last_member_that_disagrees_changes_nothing(void **unused)
 {
     (void)unused;
@@ -562,6 +591,8 @@ TEST_GROUP(policy)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(settings_change_with_the_last_file_and_with_no_election),
+        cmocka_unit_test(the_notice_names_the_witness_whose_file_is_lacking),
+        cmocka_unit_test(a_file_that_was_left_behind_waits_for_no_other),
         cmocka_unit_test(a_crash_of_the_last_member_that_disagrees_changes_nothing),
         cmocka_unit_test(edited_files_count_while_a_member_is_down),
         cmocka_unit_test(a_new_cluster_does_not_depend_on_its_first_leader),

@@ -4,9 +4,11 @@
  * something else.
  */
 #include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
 
-#define NS_PER_S UINT64_C(1000000000)
+#define NS_PER_S    UINT64_C(1000000000)
+#define NAMED_FILES 3u /* in one notice */
 
 static void add_duration(struct text *text, uint64_t ns)
 {
@@ -112,19 +114,91 @@ static bool is_worth_a_notice(const struct membership *m, enum policy_key key)
     return own != wanted_value(m, key) || exceeds_replicas(m, key);
 }
 
-static void add_remedy(const struct membership *m, enum policy_key key, struct text *text)
+/* What a running member's file says of a setting, compared with this node's file. */
+enum stance { STANCE_NONE, STANCE_AGREES, STANCE_LACKS };
+
+static bool is_edited(const struct state_member *member, enum policy_key key)
+{
+    return (member->file.edited >> key & 1) != 0;
+}
+
+static enum stance stance_of(
+    struct membership *m, const struct state_member *member, enum policy_key key)
+{
+    const uint64_t own = m->files.own.value[key];
+    if (member->state != STATE_UP)
+        return STANCE_NONE;
+    if (m->state.policy.is_stored) {
+        const bool counts = (m->state.policy.commanded >> key & 1) == 0 || is_edited(member, key);
+        const bool agrees = counts && member->file.is_known && member->file.says.value[key] == own;
+        return agrees ? STANCE_AGREES : STANCE_LACKS;
+    }
+    if (member->id == own_id(m))
+        return STANCE_AGREES;
+    /* Below level 6, members tell each other only of these two keys. */
+    const struct peer *peer = peer_of(m, member);
+    if (peer == NULL || peer->promises.min_members == 0 ||
+        (key != POLICY_MIN_MEMBERS && key != POLICY_TRUST_SYNC))
+        return STANCE_NONE;
+    const uint8_t says =
+        key == POLICY_MIN_MEMBERS ? peer->promises.min_members : peer->promises.trust_sync;
+    return says == own ? STANCE_AGREES : STANCE_LACKS;
+}
+
+/* Returns how many members' files keep this node's value from coming into force. 0: it is rather
+ * this file that was left behind, since most others differ, and it is not the first to be edited.
+ */
+static unsigned count_awaited_files(struct membership *m, enum policy_key key)
+{
+    const struct state_member *self = &m->state.member[own_slot(m)];
+    unsigned agreeing = 0, lacking = 0;
+    bool has_unedited = false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const enum stance stance = stance_of(m, &m->state.member[i], key);
+        agreeing += stance == STANCE_AGREES;
+        lacking += stance == STANCE_LACKS;
+        has_unedited |= stance == STANCE_LACKS && !is_edited(&m->state.member[i], key);
+    }
+    const bool is_ahead = agreeing >= lacking || (is_edited(self, key) && has_unedited);
+    return is_ahead && stance_of(m, self, key) == STANCE_AGREES ? lacking : 0;
+}
+
+static void add_awaited_files(
+    struct membership *m, enum policy_key key, unsigned count, struct text *text)
+{
+    unsigned named = 0;
+    text_add(text, count == 1 ? "it waits for the file of " : "it waits for the files of ");
+    for (uint16_t i = 0; i < m->state.slots && named < NAMED_FILES; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (stance_of(m, member, key) == STANCE_LACKS)
+            text_format(text, "%snode %u%s", named++ != 0 ? ", " : "", member->id,
+                member->is_witness ? " (a witness)" : "");
+    }
+    if (count > named)
+        text_format(text, " and %u more", count - named);
+    text_add(text, "; set it there and restart");
+}
+
+static void add_remedy(struct membership *m, enum policy_key key, struct text *text)
 {
     const uint16_t command_level = key == POLICY_MAX_LAG ? LEVEL_0_5 : LEVEL_0_6;
     const char *conflict = state_policy_conflict(&m->state, key, m->files.own.value[key]);
+    const unsigned awaited = count_awaited_files(m, key);
     if (exceeds_replicas(m, key)) {
         text_add(text, "edit the file, or add replicas with torc bucket change");
     } else if (conflict != NULL && m->state.policy.is_stored) {
         text_add(text, conflict);
     } else if (policy_rows[key].subcommand != NULL && m->state.level >= command_level) {
-        text_format(text, "edit the file, or run torc cluster %s ", policy_rows[key].subcommand);
+        if (awaited != 0)
+            add_awaited_files(m, key, awaited, text);
+        else
+            text_add(text, "edit the file");
+        text_format(text, ", or run torc cluster %s ", policy_rows[key].subcommand);
         add_value(text, key, m->files.own.value[key]);
     } else if (key == POLICY_MAX_LAG || key == POLICY_LAG_COPIES) {
         text_add(text, "it waits for torc upgrade finish");
+    } else if (awaited != 0) {
+        add_awaited_files(m, key, awaited, text);
     } else {
         text_add(text, "give all members' files the same value, and restart those that you edit");
     }
