@@ -584,8 +584,7 @@ static bool catch_up(struct cluster *cluster)
             break;
         fine = repeat_round(cluster, &bytes);
         /* Each round reads its replayed partitions in full, so no later one would be shorter. */
-        if (fine && !cluster->is_whole && cluster->before.read_only != 0 &&
-            bytes > REPLAYED_BYTES) {
+        if (fine && !cluster->is_whole && cluster->read_only.replayed_bytes > REPLAYED_BYTES) {
             BACKUP_WARN(cluster->job, "transactions are not paused, since that would take long "
                                       "while partitions are read-only");
             return true;

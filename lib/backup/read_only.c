@@ -129,6 +129,7 @@ void read_only_free(struct read_only_round *round)
     item_table_clear(&round->committed);
     backup_counts_free(&round->counts);
     round->ends_all = false;
+    round->replayed_bytes = 0;
 }
 
 /* ---- keys ---- */
@@ -149,6 +150,7 @@ static bool give_records(void *context, const uint8_t *records, uint32_t bytes)
     const struct frozen_scan *scan = work->scan;
     if (scan->tick != NULL)
         scan->tick(scan->context);
+    work->round->replayed_bytes += bytes;
     work->out.chunk = (struct torc_bytes){records, bytes};
     const bool fine = scan->take(scan->context, &work->out);
     work->out.begins = false;

@@ -23,6 +23,7 @@ struct read_only_round {
     struct item_table committed; /* keys: the ids of the transactions */
     struct backup_counts counts; /* read after that list; empty if no chain is read-only */
     bool ends_all;               /* no write of a committed transaction is left out */
+    uint64_t replayed_bytes;     /* of records, which each further round would read again */
     uint32_t replayed[TORC_PARTITIONS_MAX]; /* as in struct frozen_scan */
 };
 

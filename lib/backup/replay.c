@@ -12,6 +12,7 @@
 #define SPARE_BLOCKS 131072u
 
 struct replay {
+    struct frozen_scan *scan;
     struct backup_job *job;
     replay_visit *visit;
     void *context;
@@ -23,6 +24,7 @@ struct replay {
     struct ring *plan;
     void *memory;
     size_t memory_bytes;
+    bool is_skipped; /* there is no memory for it */
 };
 
 static void drop_replica(struct replay *replay)
@@ -32,8 +34,10 @@ static void drop_replica(struct replay *replay)
     free(replay->plan);
     free(replay->sessions.out);
     free(replay->entries.out);
-    *replay =
-        (struct replay){.job = replay->job, .visit = replay->visit, .context = replay->context};
+    *replay = (struct replay){.scan = replay->scan,
+        .job = replay->job,
+        .visit = replay->visit,
+        .context = replay->context};
 }
 
 static bool say_failure(const struct replay *replay, const char *why)
@@ -44,7 +48,8 @@ static bool say_failure(const struct replay *replay, const char *why)
         replay->head.partition, why);
 }
 
-/* Creates a node for one replica. Only pages that get keys take memory. */
+/* Creates a node for one replica. Only pages that get keys take memory. If the system refuses
+ * that, the other partitions are still worth saving. */
 static bool create_engine(struct replay *replay)
 {
     const struct wire_replica_head *head = &replay->head;
@@ -80,11 +85,14 @@ static bool create_engine(struct replay *replay)
         return say_failure(replay, why);
     void *memory = mmap(NULL, replay->memory_bytes, PROT_READ | PROT_WRITE,
         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (memory == MAP_FAILED)
-        return BACKUP_FAIL(replay->job, TORC_ENOMEM,
+    if (memory == MAP_FAILED) {
+        BACKUP_WARN(replay->job,
             "the system refuses %zu MiB of virtual memory for a copy of the read-only partition "
             "%u; raise ulimit -v, or use a larger machine",
             replay->memory_bytes >> 20, head->partition);
+        replay->is_skipped = true;
+        return true;
+    }
     replay->memory = memory;
     replay->replayed.engine = node_create(&config, memory, replay->memory_bytes, &why);
     return replay->replayed.engine != NULL || say_failure(replay, why);
@@ -119,6 +127,8 @@ static bool begin_replica(struct replay *replay, struct torc_bytes *chunk)
         return BACKUP_NO_MEMORY(replay->job);
     if (!create_engine(replay))
         return false;
+    if (replay->is_skipped)
+        return true;
     const int code = node_salvage_copy_begin(replayed->engine, head, &replayed->replica);
     return code == 0 || say_failure(replay, torc_strerror(code));
 }
@@ -142,9 +152,17 @@ static bool take_chunk(void *context, const struct frozen_partition *partition)
     struct replay *replay = context;
     struct replayed *replayed = &replay->replayed;
     struct torc_bytes chunk = partition->chunk;
-    TORC_ASSERT(partition->begins == (replayed->engine == NULL));
+    TORC_ASSERT(partition->begins == (replayed->engine == NULL && !replay->is_skipped));
     if (partition->begins && !begin_replica(replay, &chunk))
         return false;
+    if (replay->is_skipped) {
+        const struct frozen_scan *scan = replay->scan;
+        if (partition->ends) {
+            scan->unread(scan->context, partition->number, scan->replayed[partition->number]);
+            drop_replica(replay);
+        }
+        return true;
+    }
     replayed->partition = partition;
     fill(&replay->sessions, &chunk);
     fill(&replay->entries, &chunk);
@@ -156,7 +174,7 @@ static bool take_chunk(void *context, const struct frozen_partition *partition)
 
 bool replay_run(struct frozen_scan *scan, replay_visit *visit, void *context)
 {
-    struct replay replay = {.job = scan->job, .visit = visit, .context = context};
+    struct replay replay = {.scan = scan, .job = scan->job, .visit = visit, .context = context};
     const struct frozen_replicas replicas = {take_chunk, &replay};
     scan->replicas = &replicas;
     scan->since = NULL;

@@ -18,7 +18,8 @@ struct replayed {
 };
 
 /* Reads the partitions of a scan as frozen_run does, but gives each to `visit` in place of the
- * scan's `take`. False from `visit` ends the scan. */
+ * scan's `take`. False from `visit` ends the scan. A partition that this process has no memory for
+ * counts as unread. */
 typedef bool replay_visit(void *context, struct replayed *replayed);
 bool replay_run(struct frozen_scan *scan, replay_visit *visit, void *context);
 

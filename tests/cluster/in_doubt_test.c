@@ -5,6 +5,7 @@
  * packets are not signed, since the tests send single steps of transactions.
  */
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <torc/scan.h>
@@ -323,6 +324,35 @@ static void no_increment_builds_on_a_write_in_doubt(void **unused)
     close(backup.file);
 }
 
+static bool refuses_next_copy;
+__typeof__(mmap) real_mmap __asm__("__real_mmap64"), limited_mmap __asm__("__wrap_mmap64");
+
+void *limited_mmap(void *at, size_t bytes, int protection, int flags, int file, off_t offset)
+{
+    if (!refuses_next_copy || (flags & MAP_NORESERVE) == 0)
+        return real_mmap(at, bytes, protection, flags, file, offset);
+    refuses_next_copy = false;
+    return MAP_FAILED;
+}
+
+static void a_partition_without_memory_for_its_copy_is_a_gap(void **unused)
+{
+    (void)unused;
+    struct program_backup backup;
+    struct backup_reader reader = {.file = -1};
+    assert_int_equal(put(far[0], "1"), OK);
+    deafen_head();
+    assert_int_equal(put(key[4], "2"), OK);
+    lose_tail();
+    refuses_next_copy = true;
+    if (!program_back_up(client, &job, &backup) || !backup_open(&reader, &job, backup.path))
+        fail_msg("%s", job.message);
+    assert_true(reader.summary != NULL && reader.summary->gaps != NULL);
+    assert_int_equal(reader.summary->keys, 5); /* all but the one in doubt */
+    backup_close(&reader);
+    close(backup.file);
+}
+
 /* One commit is applied, one is in doubt, and a third transaction has none. No END has come. */
 static void leave_transactions(void)
 {
@@ -440,6 +470,7 @@ TEST_GROUP(in_doubt)
         TEST(scans_pass_a_prepared_branch),
         TEST(a_backup_has_each_write_with_the_result_that_its_client_got),
         TEST(no_increment_builds_on_a_write_in_doubt),
+        TEST(a_partition_without_memory_for_its_copy_is_a_gap),
         TEST(a_backup_completes_committed_transactions),
         TEST(a_wrong_cursor_in_a_replica_is_refused),
         TEST(a_sole_survivor_takes_writes_once_min_members_is_1),
