@@ -41,7 +41,7 @@ enum torc_restore_flag {
     TORC_RESTORE_SELECTED = 1, /* `buckets` and `prefix` choose the keys to restore */
     TORC_RESTORE_MISSING = 2,  /* writes only keys that do not exist */
     TORC_RESTORE_DRY_RUN = 4,  /* changes nothing, and counts what it would change */
-    TORC_RESTORE_FORCE = 8,    /* goes on even if the keys do not seem to fit beside the others */
+    TORC_RESTORE_FORCE = 8, /* writes all keys, even if others lose their memory or are evicted */
 };
 
 struct torc_names {
@@ -103,7 +103,8 @@ struct torc_backup_result {
     char message[1024];      /* "" unless the call has failed */
     uint64_t kept;           /* keys that a restore has left alone, because of MISSING or `lost` */
     uint64_t replaced;       /* in a dry run: how many of `keys` exist in the cluster */
-    uint64_t reserved[6];
+    uint64_t left_out;       /* keys that a restore has not written, since a cache had no room */
+    uint64_t reserved[5];
 };
 
 /*

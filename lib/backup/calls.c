@@ -134,6 +134,7 @@ int torc_restore(
     call.result.keys = report.keys;
     call.result.kept = report.kept;
     call.result.replaced = report.replaced;
+    call.result.left_out = report.left_out;
     backup_close(&reader);
     return end(&call, result);
 }

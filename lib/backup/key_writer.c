@@ -38,15 +38,17 @@ struct written {
     uint8_t type;
     uint64_t version; /* of the stored key */
     enum key_condition condition;
+    struct key_claim claim;
     bool is_open, has_failed;
-    bool is_kept;      /* the condition is false, so nothing is written */
+    bool is_kept;      /* the condition is false or it is left out, so nothing is written */
+    bool is_left_out;  /* a call that it still has is its removal */
     bool has_end;      /* its expiry and highest id are in a list */
     bool is_begun;     /* the cluster has applied one of its lists */
     bool has_elements; /* in a list that was submitted or is being filled */
     uint8_t bytes[];   /* the key */
 };
 
-/* What the first list of a key with a condition sends next. */
+/* What the first call of a key with a condition or a claim sends next. */
 enum call_step {
     STEP_WRITE, /* itself, as any other call does */
     STEP_LOOK,  /* a look at the key, whose version its first action then expects */
@@ -108,6 +110,7 @@ static struct written *remember(struct key_writer *writer, const struct stored_k
         .type = key->type,
         .version = key->version,
         .condition = writer->condition,
+        .claim = writer->claim,
         .keys = 1};
     memcpy(written->bytes, key->key.data, key->key.bytes);
     return written;
@@ -123,7 +126,8 @@ static void forget_if_ended(struct written *written)
         writer->partial = written;
         return;
     }
-    writer->kept += written->is_kept;
+    writer->left_out += written->is_left_out ? written->keys : 0;
+    writer->kept += written->is_kept && !written->is_left_out;
     writer->keys += written->has_failed || written->is_kept ? 0 : written->keys;
     free(written);
 }
@@ -220,10 +224,44 @@ static void free_call(struct write_call *call)
     forget_if_ended(written);
 }
 
-/* A loan of memory may be slow. The more work a failure would waste, the longer it is awaited. */
-static uint64_t attempts_max(const struct key_writer *writer)
+static bool may_leave_out(const struct written *written)
 {
-    const uint64_t attempts = FULL_MIN + writer->keys / FULL_KEYS;
+    const struct ring_bucket *bucket =
+        client_core_bucket(written->writer->client->core, written->bucket);
+    return written->writer->used_up != 0 && bucket != NULL && ring_bucket_evicts(bucket);
+}
+
+/* Turns the call into the removal of its key, if that has this version; 0: any. */
+static void remove_instead(struct write_call *call, uint64_t version)
+{
+    struct written *written = call->written;
+    *call = (struct write_call){.written = written,
+        .bytes = call->bytes,
+        .plain = {.operation = TORC_OPERATION_DELETE,
+            .bucket = written->bucket,
+            .key = written->bytes,
+            .key_bytes = written->key_bytes,
+            .argument = version,
+            .timeout_ns = written->writer->timeout_ns}};
+    delay(written->writer, call);
+}
+
+/* `removes`: the cache may have a part of the key, or one that it should have replaced. */
+static void leave_out(struct write_call *call, bool removes, uint64_t version)
+{
+    call->written->is_kept = call->written->is_left_out = true;
+    if (removes && call->written->writer->dry_run == NULL)
+        remove_instead(call, version);
+    else
+        free_call(call);
+}
+
+/* A loan of memory may be slow. The more work a failure would waste, the longer it is awaited. A
+ * cache borrows nothing. */
+static uint64_t attempts_max(const struct written *written)
+{
+    const uint64_t attempts =
+        FULL_MIN + (may_leave_out(written) ? 0 : written->writer->keys / FULL_KEYS);
     return attempts < FULL_MAX ? attempts : FULL_MAX;
 }
 
@@ -245,8 +283,7 @@ static bool goes_on(struct write_call *call, struct torc_result result)
         return may_split;
     }
     if (result.outcome == TORC_REFUSED)
-        return result.status == TORC_STATUS_FULL &&
-               ++call->attempts < attempts_max(call->written->writer);
+        return result.status == TORC_STATUS_FULL && ++call->attempts < attempts_max(call->written);
     if (result.outcome != TORC_DONE || call->first + call->sent == call->count)
         return false;
     call->first += call->sent - 1;
@@ -267,6 +304,13 @@ static void call_ended(struct write_call *call, struct torc_result result)
         delay(writer, call);
         return;
     }
+    if (result.status == TORC_STATUS_FULL && !written->is_left_out && may_leave_out(written)) {
+        leave_out(call, written->is_begun || written->condition != KEY_IF_MISSING, 0);
+        return;
+    }
+    /* A program has written the key that was to be removed, so it stays. */
+    if (written->is_left_out && result.status == TORC_STATUS_MISMATCH)
+        result.outcome = TORC_DONE;
     if (result.outcome != TORC_DONE || call->first + call->sent != call->count) {
         written->has_failed = true;
         fail(writer, key_of(written), result, NULL);
@@ -323,12 +367,18 @@ static void look_ended(struct write_call *call, const struct torc_done *found)
     const struct written *written = call->written;
     struct key_writer *writer = written->writer;
     const uint64_t version = found->status == TORC_STATUS_OK ? found->version : 0;
+    const uint64_t freed = version != 0 ? key_cost_of_live(&written->claim.cost, found) : 0;
     if (!key_condition_holds(written->condition, version, written->version)) {
         keep_key(call);
+    } else if (!key_claim_take(&written->claim, freed)) {
+        leave_out(call, version != 0, version);
     } else if (writer->dry_run != NULL) {
         name_key(writer, version != 0 ? "replace" : "create", key_of(written));
         writer->replaced += version != 0;
         free_call(call);
+    } else if (written->condition == KEY_ALWAYS) {
+        call->step = STEP_WRITE;
+        delay(writer, call);
     } else {
         call->step = call->plain.operation == TORC_OPERATION_CAS ? STEP_SWAP : STEP_WRITE;
         call->plain.argument = version;
@@ -390,7 +440,7 @@ static void list_ended(void *context, const struct torc_acted *acted)
 
 static int submit_step(const struct key_writer *writer, struct write_call *call)
 {
-    if (call->count == 0 || call->step == STEP_SWAP)
+    if (call->step == STEP_SWAP || (call->step == STEP_WRITE && call->count == 0))
         return client_call_any(
             writer->client, &call->plain, call->count == 0 ? plain_ended : swap_ended, call);
     const struct torc_action look = {
@@ -516,6 +566,18 @@ static bool look_and_put(
     return is_fine(writer);
 }
 
+/* The same for a key without a condition, whose put needs only its claim. */
+static bool look_and_replace(struct key_writer *writer, struct torc_call plain)
+{
+    await_room(writer);
+    struct write_call *call = new_plain_call(writer, plain, 1);
+    if (call != NULL) {
+        call->step = STEP_LOOK;
+        submit(writer, call);
+    }
+    return is_fine(writer);
+}
+
 bool key_writer_try(struct key_writer *writer, const struct stored_key *key)
 {
     TORC_ASSERT(writer->dry_run != NULL);
@@ -537,6 +599,8 @@ bool key_writer_put(struct key_writer *writer, const struct stored_key *key)
     uint32_t partition;
     if (writer->condition != KEY_ALWAYS)
         return look_and_put(writer, key, key->value);
+    if (writer->claim.room != NULL)
+        return look_and_replace(writer, plain_of(writer, &put));
     if (put_batch_suits(client, &put) && is_ordinary(client, &put) &&
         client_locate(client, put.bucket, put.key.data, put.key.bytes, NULL, &partition) == 0)
         return add_to_batch(writer, partition, &put);
@@ -617,7 +681,8 @@ static void send_list(struct key_writer *writer, bool is_last)
             action->value.data = at + action->name.bytes;
             at += action->name.bytes + action->value.bytes;
         }
-        call->step = expects_version(call) ? STEP_LOOK : STEP_WRITE;
+        const bool claims = written->lists == 1 && written->claim.room != NULL;
+        call->step = claims || expects_version(call) ? STEP_LOOK : STEP_WRITE;
         submit(writer, call);
     }
     writer->count = writer->filled = 0;
@@ -758,6 +823,7 @@ void key_writer_collect(struct key_writer *writer, const struct key_writer *othe
 {
     writer->keys += other->keys;
     writer->kept += other->kept;
+    writer->left_out += other->left_out;
     if (!is_fine(writer))
         return;
     writer->failure = other->failure;

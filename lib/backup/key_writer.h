@@ -13,11 +13,14 @@
  *
  * A write that is FULL is repeated for some seconds, since its partition may be about to get
  * memory. The functions copy what they get. They return false once a key has failed.
+ *
+ * A key of a backup that a cache has no room for does not fail, but is left out. The key that it
+ * should have replaced is removed, so that nobody reads the value that was to go.
  */
 #ifndef BACKUP_KEY_WRITER_H
 #define BACKUP_KEY_WRITER_H
 
-#include "lib/backup/items.h"
+#include "lib/backup/key_cost.h"
 
 #define KEY_WRITER_ELEMENTS 1024u /* in one list, at most */
 #define KEY_WRITER_BATCHES  4096u /* that are being filled; further partitions share them */
@@ -42,10 +45,12 @@ struct key_writer {
      * partition above that, so the caller must begin with one in each partition. */
     uint64_t used_up;
     enum key_condition condition; /* for the next key. Only buckets with actions can have one */
+    struct key_claim claim;       /* likewise. A key with a claim is looked up first, too */
     struct backup_job *dry_run;   /* gets the notices of key_writer_try */
 
     uint64_t keys;              /* that were written completely */
     uint64_t kept;              /* keys whose condition was false */
+    uint64_t left_out;          /* keys that a cache had no room for */
     uint64_t replaced;          /* of `keys`, those that key_writer_try has found in the cluster */
     struct torc_result failure; /* of the first key that failed */
     const char *why;            /* if libtorc or the allocator refused it; else NULL */

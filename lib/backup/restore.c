@@ -6,7 +6,7 @@
  * and consumer groups one. A dry run makes the same decisions, and only looks the keys up.
  *
  * If the cluster has other keys, a check of its free memory comes before any change
- * (restore_room.c).
+ * (restore_room.c). A cache gets only the keys that it has room for (restore_caches.h).
  *
  * A partition may lose acknowledged keys meanwhile, and go on without them. No write fails because
  * of that, so the restore asks for such losses before it reports success.
@@ -34,6 +34,7 @@ struct restore {
     struct backup_summary file; /* a copy, in which a bucket may be renamed */
     struct restore_buckets buckets;
     struct restore_tables *tables;
+    struct restore_caches *caches;
     struct restore_logs logs;
     struct restore_keys keys;
     struct key_writer writer;
@@ -266,10 +267,14 @@ static bool put_all(struct restore *restore, struct backup_reader *reader)
         restore->writer.dry_run = restore->job;
     else if (!raise_all(restore) || !restore_tables_clear(restore->tables))
         return false;
+    restore->caches = restore_caches_survey(&restore->buckets);
+    if (restore->caches == NULL)
+        return false;
     *keys = (struct restore_keys){.reader = reader,
         .buckets = &restore->buckets,
         .tables = restore->tables,
         .logs = &restore->logs,
+        .caches = restore->caches,
         .condition = restore->logs.condition,
         .writer = &restore->writer,
         .now_ms = os_clock_ns(CLOCK_REALTIME) / 1000000000 * 1000};
@@ -321,6 +326,9 @@ bool restore_file(
     report->ended = restore->keys.expired;
     report->kept = restore->writer.kept;
     report->replaced = restore->writer.replaced;
+    report->left_out = restore->writer.left_out;
+    report->fits &= report->left_out == 0;
+    restore_caches_destroy(restore->caches);
     item_table_clear(&restore->logs.by_name);
     restore_tables_destroy(restore->tables);
     free(restore);

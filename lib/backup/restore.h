@@ -14,8 +14,8 @@ struct restore_report {
     uint64_t keys, ended;                  /* that were written; that had expired */
     json_t *created, *changed, *differing; /* the caller's arrays for names of buckets, or NULL */
     json_t *accounts;                      /* likewise */
-    uint64_t kept, replaced;               /* as in struct torc_backup_result */
-    bool fits;                             /* restore_check_room has found enough memory */
+    uint64_t kept, replaced, left_out;     /* as in struct torc_backup_result */
+    bool fits;                             /* there is known to be memory for all keys */
 };
 
 /* The client must have a ring. */
@@ -32,7 +32,8 @@ struct restore_buckets {
     struct restore_report *report;
     uint16_t id[RING_BUCKETS_MAX]; /* in the cluster, of each bucket of the file */
     bool is_chosen[RING_BUCKETS_MAX];
-    bool is_new[RING_BUCKETS_MAX]; /* in a dry run it does not exist, and its id is UINT16_MAX */
+    bool is_new[RING_BUCKETS_MAX];   /* in a dry run it does not exist, and its id is UINT16_MAX */
+    bool is_roomy[RING_CLASSES_MAX]; /* the keys fit even beside those that they replace */
     struct lost_partitions lost;
 };
 
@@ -46,6 +47,21 @@ enum restore_choice {
 static inline bool restore_is_dry(const struct backup_job *job)
 {
     return (job->options.flags & TORC_RESTORE_DRY_RUN) != 0;
+}
+
+static inline bool restore_is_forced(const struct backup_job *job)
+{
+    return (job->options.flags & TORC_RESTORE_FORCE) != 0;
+}
+
+/* True if the group is a cache. All its buckets evict alike, except those that are being removed.
+ */
+static inline bool restore_group_evicts(const struct ring *ring, uint32_t group)
+{
+    for (uint32_t i = 0; i < ring->buckets; i++)
+        if (ring->bucket[i].class == group && ring_bucket_evicts(&ring->bucket[i]))
+            return true;
+    return false;
 }
 
 /* Returns the index of a key's bucket in the file. UINT32_MAX: that bucket is not restored. */
@@ -72,7 +88,7 @@ struct restore_target restore_target_of(const struct restore_buckets *buckets, u
 
 /* These check that no keys are in the way, and that other keys keep their memory. */
 bool restore_check_empty(const struct restore_buckets *buckets);
-bool restore_check_room(const struct restore_buckets *buckets, struct backup_reader *reader);
+bool restore_check_room(struct restore_buckets *buckets, struct backup_reader *reader);
 
 /* Finds or creates the chosen buckets. */
 bool restore_buckets(struct restore_buckets *buckets);

@@ -34,7 +34,7 @@ struct share {
     struct key_writer *writer;
     const struct stored_key *key; /* the collection that is being written, with its new bucket */
     uint32_t records;             /* of its groups, that the present walk has met */
-    uint64_t reported, reported_kept; /* of writer->keys and writer->kept */
+    uint64_t reported, reported_kept; /* of writer->keys, and of the keys that it has not written */
     uint64_t expired, unchosen;       /* since the last report */
     uint64_t quiet_bytes;             /* until the next report */
 };
@@ -56,12 +56,13 @@ static bool report(struct share *share)
     const struct torc_backup_options *options = &share->job->options;
     pass->written += share->writer->keys - share->reported;
     pass->expired += share->expired;
-    pass->kept += share->writer->kept - share->reported_kept;
+    const uint64_t kept = share->writer->kept + share->writer->left_out;
+    pass->kept += kept - share->reported_kept;
     pass->unchosen += share->unchosen;
     const uint64_t written = pass->written, others = pass->kept + pass->expired + pass->unchosen;
     const uint64_t all = pass->keys->reader->summary->keys + 1; /* the last step is the caller's */
     share->reported = share->writer->keys;
-    share->reported_kept = share->writer->kept;
+    share->reported_kept = kept;
     share->expired = share->unchosen = 0;
     share->quiet_bytes = REPORT_BYTES;
     if (!pass->is_stopping && options->progress != NULL &&
@@ -69,6 +70,8 @@ static bool report(struct share *share)
         pass->keys->is_cancelled = true;
         pass->is_stopping = true;
     }
+    if (!pass->is_stopping && share->writer == pass->keys->writer)
+        restore_caches_watch(pass->keys->caches);
     return !pass->is_stopping;
 }
 
@@ -174,6 +177,25 @@ static enum restore_turn choose_turn(struct share *share, const struct stored_ke
     return RESTORE_NEVER;
 }
 
+/* Settles the writer's claim, unless the writer must look first at what the cache has under that
+ * key. False: the key is left out. */
+static bool settle_claim(struct share *share, uint32_t index)
+{
+    const struct restore_keys *keys = share->pass->keys;
+    struct key_writer *writer = share->writer;
+    if (writer->claim.room == NULL)
+        return true;
+    const bool may_look = frozen_has_items(writer->client, keys->buckets->id[index]);
+    const bool replaces = may_look && share->job->options.overwrite;
+    if (writer->condition != KEY_ALWAYS ||
+        (replaces && restore_caches_are_tight(keys->caches, index)))
+        return true;
+    if (!key_claim_take(&writer->claim, 0))
+        return replaces;
+    writer->claim.room = NULL;
+    return true;
+}
+
 static bool write_key(void *context, const struct stored_key *stored)
 {
     struct share *share = context;
@@ -188,10 +210,19 @@ static bool write_key(void *context, const struct stored_key *stored)
     if (pass->turn == RESTORE_GROUPS ? !may_have_groups : turn != pass->turn)
         return true;
     struct stored_key key = *stored;
-    key.bucket = buckets->id[restore_index_of(buckets, stored)];
-    if (share->writer->dry_run != NULL)
-        return key_writer_try(share->writer, &key);
-    return key.type == TORC_TYPE_STRING ? key_writer_put(share->writer, &key)
+    const uint32_t index = restore_index_of(buckets, stored);
+    struct key_writer *writer = share->writer;
+    key.bucket = buckets->id[index];
+    if (pass->turn != RESTORE_GROUPS &&
+        !restore_caches_claim(pass->keys->caches, writer->client, stored, &writer->claim))
+        return false;
+    if (!settle_claim(share, index)) {
+        writer->left_out++;
+        return true;
+    }
+    if (writer->dry_run != NULL)
+        return key_writer_try(writer, &key);
+    return key.type == TORC_TYPE_STRING ? key_writer_put(writer, &key)
                                         : write_collection(share, stored, &key);
 }
 
@@ -200,6 +231,7 @@ static void write_share(struct share *share)
     struct pass *pass = share->pass;
     if (!lanes_read(&pass->lanes, share->job, write_key, share))
         pass->is_stopping = true;
+    share->writer->claim.room = NULL;
     if (!key_writer_settle(share->writer))
         pass->is_stopping = true;
     (void)report(share);

@@ -12,15 +12,17 @@
 #ifndef BACKUP_RESTORE_KEYS_H
 #define BACKUP_RESTORE_KEYS_H
 
+#include "lib/backup/restore_caches.h"
 #include "lib/backup/restore_logs.h"
 #include "lib/backup/restore_tables.h"
 
-/* The caller sets the first seven fields, and the others to 0. */
+/* The caller sets the first eight fields, and the others to 0. */
 struct restore_keys {
     const struct backup_reader *reader;
     const struct restore_buckets *buckets;
     const struct restore_tables *tables;
     const struct restore_logs *logs;
+    struct restore_caches *caches;
     enum key_condition condition;
     struct key_writer *writer; /* of the first thread; gets the keys and failures of the others */
     uint64_t now_ms;           /* keys that expire by then are left out */

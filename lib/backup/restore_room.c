@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Checks before the first write that a restore fits beside the keys that the cluster has. Otherwise
- * programs would get FULL, or a cache would evict their keys.
+ * programs would get FULL. A cache is never a reason to refuse: it gets the keys that it has room
+ * for (restore_caches.h).
  *
  * One pass over the file adds up what the chosen keys would be charged, for each group of
  * partitions. If that fits even without counting the keys that they replace, the check ends.
@@ -10,26 +11,19 @@
  *
  * What strings need is known, but what collections need is not, nor how full each partition is. So
  * keys that return to their place are refused only if they do not fit at best, and get a warning if
- * they may not fit. A second copy, or a restore that would evict, is refused in both cases.
+ * they may not fit. A second copy is refused in both cases.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include <torc/admin.h>
-
 #include "drivers/os.h"
-#include "engine/store/kv/kv_charge.h"
-#include "engine/wire/top.h"
-#include "lib/backup/backup_counts.h"
 #include "lib/backup/frozen.h"
-#include "lib/backup/restore.h"
+#include "lib/backup/key_cost.h"
+#include "lib/backup/restore_usage.h"
 #include "lib/client/client_host.h"
 
-/* The nodes' figures follow a delete, or the removal of a bucket, within this time. */
-#define SETTLE_NS    UINT64_C(3000000000)
 #define ASK_AGAIN_NS UINT64_C(500000000)
 #define REPORT_BYTES (UINT64_C(64) << 20) /* between two chances to cancel */
-#define TOP_ROWS     (2 + WIRE_TOP_KINDS * WIRE_TOP_ROWS * TORC_WORKERS_MAX)
 #define LEADER_SHARE 8u  /* of the memory of group 0: what a new group gets by default */
 #define SPARED_SHARE 10u /* of a group's memory: what --into should leave free */
 #define PACKED_SHARE 8u  /* of a collection's memory: what fuller pages may save */
@@ -38,7 +32,6 @@ enum outlook { EXPECTED, AT_BEST, OUTLOOKS };
 
 struct partition {
     int64_t growth[OUTLOOKS]; /* bytes */
-    uint64_t used, quota;     /* 0: it is not among the largest, which the nodes list */
 };
 
 struct group {
@@ -59,14 +52,14 @@ struct demand {
 };
 
 struct room {
-    const struct restore_buckets *buckets;
+    struct restore_buckets *buckets;
     struct restore_target target[RING_BUCKETS_MAX]; /* of each chosen bucket of the file */
     struct group group[RING_CLASSES_MAX];
     struct partition partition[RING_PLACES_MAX];
-    struct wire_top top[TOP_ROWS];
+    struct restore_usage usage;
     bool is_fine;  /* K1: the cluster charges by the byte, and not by the block */
     bool looks_up; /* this is the second pass */
-    bool has_usage, has_failed_look;
+    bool has_failed_look;
     uint32_t pending; /* calls */
     uint64_t now_ms, unreported_bytes;
 };
@@ -89,63 +82,38 @@ static bool has_fixed_shares(const struct group *group)
     return group->class.number != 0 || group->evicts;
 }
 
+/* True if all chosen keys go into the group, whether or not they fit. */
+static bool takes_all_keys(const struct room *room, const struct group *group)
+{
+    return !group->evicts || restore_is_forced(room->buckets->job);
+}
+
 /* ---- what the cluster has ---- */
-
-static void take_usage(void *context, enum torc_status status, const struct torc_group_usage *usage)
-{
-    struct room *room = context;
-    room->pending--;
-    room->has_usage = status == TORC_STATUS_OK;
-    for (uint32_t i = 0; room->has_usage && i < RING_CLASSES_MAX; i++)
-        room->group[i].usage = usage[i];
-}
-
-static void read_largest(struct room *room, uint32_t node)
-{
-    const int bytes = client_top(room->buckets->client, node,
-        room->buckets->job->options.timeout_ns, (char *)room->top, sizeof room->top);
-    for (int i = 0; i < bytes / (int)sizeof *room->top; i++) {
-        const struct wire_top *row = &room->top[i];
-        if (row->kind != WIRE_TOP_SIZE || row->class >= RING_CLASSES_MAX)
-            continue;
-        struct partition *partition = partition_of(room, &room->group[row->class], row->partition);
-        if (partition != NULL) {
-            partition->used = row->usage.bytes;
-            partition->quota = row->usage.quota;
-        }
-    }
-}
-
-static bool ask_usage(struct room *room)
-{
-    const uint64_t timeout_ns = room->buckets->job->options.timeout_ns;
-    room->has_usage = false;
-    if (torc_client_usage(room->buckets->client, timeout_ns, take_usage, room) == 0)
-        room->pending++;
-    await_calls(room);
-    return room->has_usage;
-}
 
 static bool read_usage(struct room *room)
 {
-    struct torc_client *client = room->buckets->client;
     bool needs_partitions = false;
-    if (!ask_usage(room)) { /* the ring may list a node that has just failed */
-        backup_renew_ring(client, room->buckets->job->options.timeout_ns);
-        if (!ask_usage(room))
-            return false;
-    }
-    for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
+    if (!restore_usage_read_groups(&room->usage, room->buckets))
+        return false;
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++) {
+        struct group *group = &room->group[i];
+        group->usage = room->usage.group[i];
         needs_partitions |=
             group->name != NULL && group->usage.keys != 0 && has_fixed_shares(group);
-        struct partition *partition = &room->partition[group->class.first];
-        for (uint32_t p = 0; p < group->class.partitions; p++)
-            partition[p].used = partition[p].quota = 0;
     }
-    for (uint16_t i = 0; needs_partitions && i < client_ring_table(client)->members; i++)
-        if (ring_member_serves(client_ring_table(client)->member[i].state))
-            read_largest(room, client_ring_table(client)->member[i].id);
+    if (needs_partitions)
+        restore_usage_read_partitions(&room->usage, room->buckets);
+    else
+        memset(room->usage.partition, 0, sizeof room->usage.partition);
     return true;
+}
+
+static struct partition_usage usage_of(
+    const struct room *room, const struct group *group, uint32_t number)
+{
+    const struct ring_class *class = &room->usage.class[group->class.number];
+    return number < class->partitions ? room->usage.partition[class->first + number]
+                                      : (struct partition_usage){0};
 }
 
 /* ---- what the restore adds ---- */
@@ -155,8 +123,8 @@ struct addition {
     struct room *room;
     struct group *group;
     struct partition *partition; /* NULL: not known */
-    uint64_t bytes, version;
-    uint32_t elements, key_bytes;
+    struct key_cost cost;
+    uint64_t version;
     bool is_string;
 };
 
@@ -172,19 +140,8 @@ static void grow(const struct addition *key, int64_t expected, int64_t at_best)
 /* `freed`: the bytes of the key that it replaces. */
 static void grow_by_key(const struct addition *key, uint64_t freed)
 {
-    const int64_t bytes = (int64_t)key->bytes - (int64_t)freed;
-    grow(key, bytes, key->is_string ? bytes : bytes - (int64_t)(key->bytes / PACKED_SHARE));
-}
-
-/* A look tells only how many elements a collection has. They count as much as those of the file. */
-static uint64_t live_bytes(const struct addition *key, const struct torc_done *live)
-{
-    if (live->type == TORC_TYPE_STRING)
-        return item_charge(
-            key->room->is_fine, key->key_bytes + (size_t)live->number, live->expiry_ms);
-    if (key->elements == 0)
-        return 0;
-    return (uint64_t)((unsigned __int128)key->bytes * (uint64_t)live->number / key->elements);
+    const int64_t bytes = (int64_t)key->cost.bytes - (int64_t)freed;
+    grow(key, bytes, key->is_string ? bytes : bytes - (int64_t)(key->cost.bytes / PACKED_SHARE));
 }
 
 /* True if an interrupted restore may have written the key, or the first part of it. */
@@ -192,7 +149,8 @@ static bool seems_restored(const struct addition *key, const struct torc_done *l
 {
     if (key->is_string != (live->type == TORC_TYPE_STRING))
         return false;
-    return key->is_string ? live_bytes(key, live) == key->bytes : live->number <= key->elements;
+    return key->is_string ? key_cost_of_live(&key->cost, live) == key->cost.bytes
+                          : live->number <= key->cost.elements;
 }
 
 static void take_look(void *context, const struct torc_acted *acted)
@@ -209,7 +167,7 @@ static void take_look(void *context, const struct torc_acted *acted)
         grow_by_key(key, 0);
     } else if (job->options.overwrite ||
                (job->options.lost != NULL && live->version < key->version)) {
-        grow_by_key(key, live_bytes(key, live));
+        grow_by_key(key, key_cost_of_live(&key->cost, live));
         key->group->own_keys++;
     } else {
         key->group->own_keys += seems_restored(key, live);
@@ -234,7 +192,7 @@ static bool look_up(const struct addition *key, uint16_t bucket, struct torc_byt
         key->room->pending++;
     } else { /* for example, the key is too long for a batch */
         free(copy);
-        grow(key, (int64_t)key->bytes, 0);
+        grow(key, (int64_t)key->cost.bytes, 0);
     }
     return !key->room->has_failed_look;
 }
@@ -260,14 +218,14 @@ static bool add_key(void *context, const struct stored_key *stored)
     struct addition key = {.room = room,
         .group = &room->group[target->group],
         .version = stored->version,
-        .elements = stored->elements,
-        .is_string = stored->type == TORC_TYPE_STRING,
-        .key_bytes = (uint32_t)stored->key.bytes};
+        .is_string = stored->type == TORC_TYPE_STRING};
     uint32_t name;
-    if (!stored_key_charge(stored, room->is_fine, &key.bytes))
+    if (room->looks_up && !takes_all_keys(room, key.group))
+        return true;
+    if (!key_cost_of(stored, room->is_fine, &key.cost))
         return false;
     if (target->exists && client_locate(buckets->client, target->id, stored->key.data,
-                              key.key_bytes, NULL, &name) == 0)
+                              stored->key.bytes, NULL, &name) == 0)
         key.partition = partition_of(room, key.group, (uint16_t)name);
     if (!room->looks_up || !target->exists)
         grow_by_key(&key, 0);
@@ -291,17 +249,9 @@ static bool add_keys(struct room *room, struct backup_reader *reader)
 
 /* ---- whether it fits ---- */
 
-static uint64_t rest(uint64_t whole, uint64_t part)
-{
-    return whole > part ? whole - part : 0;
-}
-
-/* A partition that nobody serves is missing in the nodes' figures. */
 static uint64_t quota_of(const struct group *group)
 {
-    const uint64_t shares =
-        (uint64_t)group->class.kv_blocks * group->class.partitions * KV_BLOCK_BYTES;
-    return group->usage.quota > shares ? group->usage.quota : shares;
+    return restore_quota_of(&group->class, &group->usage);
 }
 
 /* Keys that return may take all the room that they once had. A second copy of them should leave a
@@ -309,7 +259,7 @@ static uint64_t quota_of(const struct group *group)
 static int64_t available(
     const struct room *room, enum outlook outlook, uint64_t quota, uint64_t used)
 {
-    const uint64_t unused = rest(quota, used);
+    const uint64_t unused = restore_rest(quota, used);
     const uint64_t spared = quota / SPARED_SHARE < unused / 2 ? quota / SPARED_SHARE : unused / 2;
     const bool spares = room->buckets->job->options.into != NULL && outlook == EXPECTED;
     return (int64_t)(spares ? unused - spared : unused);
@@ -324,7 +274,7 @@ static int64_t cost_of_new_groups(const struct room *room)
     for (uint32_t i = 0; i < room->buckets->file->buckets; i++) {
         const uint64_t cost = room->target[i].memory;
         const bool is_refused =
-            !first->evicts && cost > rest(quota_of(first), first->usage.bytes + sum);
+            !first->evicts && cost > restore_rest(quota_of(first), first->usage.bytes + sum);
         sum += is_refused || cost == RESTORE_DEFAULT_MEMORY ? quota_of(first) / LEADER_SHARE : cost;
     }
     return (int64_t)sum;
@@ -346,9 +296,10 @@ static struct demand demand_on(
     const struct partition *partition = &room->partition[group->class.first];
     uint64_t unlisted = 0, used = group->usage.bytes, quota = quota_of(group);
     for (uint32_t p = 0; p < group->class.partitions; p++) {
-        unlisted += partition[p].quota == 0;
-        used = rest(used, partition[p].used);
-        quota = rest(quota, partition[p].quota);
+        const struct partition_usage listed = usage_of(room, group, p);
+        unlisted += listed.quota == 0;
+        used = restore_rest(used, listed.used);
+        quota = restore_rest(quota, listed.quota);
     }
     if (room->buckets->job->options.lost != NULL)
         used = 0;
@@ -356,16 +307,16 @@ static struct demand demand_on(
     if (unlisted != 0) {
         const uint64_t share = quota / unlisted;
         of_unlisted = available(room, outlook, share,
-            outlook == EXPECTED ? used / unlisted : rest(used, quota - share));
+            outlook == EXPECTED ? used / unlisted : restore_rest(used, quota - share));
     }
     for (uint32_t p = 0; p < group->class.partitions; p++) {
+        const struct partition_usage listed = usage_of(room, group, p);
         const struct demand own = {.group = group,
             .is_of_partition = true,
             .needed = partition[p].growth[outlook] +
                       (group->unplaced[outlook] + taken) / group->class.partitions,
-            .available = partition[p].quota != 0
-                             ? available(room, outlook, partition[p].quota, partition[p].used)
-                             : of_unlisted};
+            .available = listed.quota != 0 ? available(room, outlook, listed.quota, listed.used)
+                                           : of_unlisted};
         if (own.needed > own.available)
             return own;
     }
@@ -384,6 +335,8 @@ static struct demand find_shortage(const struct room *room, enum outlook outlook
     struct demand shortage = {0};
     for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
         if (group->name == NULL || group->usage.quota == 0) /* a service may report no usage */
+            continue;
+        if (!takes_all_keys(room, group))
             continue;
         const struct demand demand = demand_on(room, group, outlook);
         if (demand.needed > demand.available && !has_other_keys(shortage.group))
@@ -406,13 +359,24 @@ static bool report_shortage(const struct room *room, const struct demand *shorta
         (double)shortage->needed / unit, unit_name, (double)shortage->available / unit, unit_name);
     if (refuses)
         return BACKUP_FAIL(job, TORC_EREFUSED,
-            "the restore does not fit: %s, so %s. Nothing was changed: restore less with --bucket "
-            "or --prefix, add memory, or use another cluster. --force accepts the risk",
-            figures,
-            shortage->group->evicts ? "other keys would be evicted"
-                                    : "writes of other keys would be refused");
+            "the restore does not fit: %s, so writes of other keys would be refused. Nothing was "
+            "changed: restore less with --bucket or --prefix, add memory, or use another cluster. "
+            "--force accepts the risk",
+            figures);
     BACKUP_WARN(job, "the restore may not fit: %s", figures);
     return true;
+}
+
+/* A new bucket takes its memory from group 0 even if that is a cache, and has to evict for it. */
+static void report_shrinking(const struct room *room)
+{
+    const struct group *first = &room->group[0];
+    if (takes_all_keys(room, first) || first->usage.keys == 0 ||
+        (uint64_t)cost_of_new_groups(room) <= restore_rest(quota_of(first), first->usage.bytes))
+        return;
+    room->buckets->report->fits = false;
+    BACKUP_WARN(room->buckets->job,
+        "the new buckets take their memory from bucket default, which evicts keys for it");
 }
 
 /* ---- the whole ---- */
@@ -422,21 +386,16 @@ static void find_groups(struct room *room)
     const struct restore_buckets *buckets = room->buckets;
     const struct ring *ring = client_ring_table(buckets->client);
     room->is_fine = ring->level >= LEVEL_0_3;
-    for (uint32_t i = 0; i < ring->classes; i++)
+    for (uint32_t i = 0; i < ring->classes; i++) {
         room->group[i].class = ring->class[i];
-    for (uint32_t i = 0; i < ring->buckets; i++)
-        room->group[ring->bucket[i].class].evicts = ring_bucket_evicts(&ring->bucket[i]);
+        room->group[i].evicts = restore_group_evicts(ring, i);
+    }
     for (uint32_t i = buckets->file->buckets; i-- > 0;) {
         if (!buckets->is_chosen[i])
             continue;
         room->target[i] = restore_target_of(buckets, i);
         room->group[room->target[i].group].name = buckets->file->bucket[i].name;
     }
-}
-
-static bool is_forced(const struct backup_job *job)
-{
-    return (job->options.flags & TORC_RESTORE_FORCE) != 0;
 }
 
 static bool check(struct room *room, struct backup_reader *reader)
@@ -456,12 +415,18 @@ static bool check(struct room *room, struct backup_reader *reader)
         return true;
     if (!add_keys(room, reader))
         return false;
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++) {
+        if (room->group[i].name == NULL)
+            continue;
+        const struct demand demand = demand_on(room, &room->group[i], EXPECTED);
+        room->buckets->is_roomy[i] = demand.needed <= demand.available;
+    }
     room->looks_up = (options->overwrite || selection_spares_keys(options)) &&
                      has_other_keys(find_shortage(room, EXPECTED).group);
     if (room->looks_up && !add_keys(room, reader))
         return false;
 
-    const uint64_t until_ns = client_deadline(SETTLE_NS);
+    const uint64_t until_ns = client_deadline(RESTORE_SETTLE_NS);
     struct demand shortage;
     for (;; client_pause(buckets->client, ASK_AGAIN_NS, until_ns)) {
         (void)read_usage(room); /* else the earlier figures count */
@@ -470,17 +435,16 @@ static bool check(struct room *room, struct backup_reader *reader)
             break;
     }
     buckets->report->fits = shortage.group == NULL;
-    const bool takes_no_risk =
-        options->into != NULL || (has_other_keys(shortage.group) && shortage.group->evicts);
-    const struct demand decisive = takes_no_risk ? shortage : find_shortage(room, AT_BEST);
-    if (has_other_keys(decisive.group) && !is_forced(buckets->job))
+    const struct demand decisive = options->into != NULL ? shortage : find_shortage(room, AT_BEST);
+    if (has_other_keys(decisive.group) && !restore_is_forced(buckets->job))
         return report_shortage(room, &decisive, true);
+    report_shrinking(room);
     return shortage.group == NULL || report_shortage(room, &shortage, false);
 }
 
-bool restore_check_room(const struct restore_buckets *buckets, struct backup_reader *reader)
+bool restore_check_room(struct restore_buckets *buckets, struct backup_reader *reader)
 {
-    if (is_forced(buckets->job) && !restore_is_dry(buckets->job))
+    if (restore_is_forced(buckets->job) && !restore_is_dry(buckets->job))
         return true;
     struct room *room = calloc(1, sizeof *room);
     if (room == NULL)

@@ -574,7 +574,8 @@ static void a_restore_evicts_no_other_key(void **state)
     MUST("{a}map", TORC_DO_DELETE);
     world_run(world, 500 * MS);
     put_many("{a}", 0, 50, sizeof value);
-    REFUSED("a partition of bucket cache", PREFIX("{a}"));
+    RESTORE(PREFIX("{a}"));
+    assert_true(report.left_out == 1 && report.keys == 0 && length("{a}map") == 0);
     put_many("{a}", 25, 50, 0);
     RESTORE(PREFIX("{a}"));
     assert_int_equal(length("{a}map"), 50);
@@ -628,9 +629,148 @@ static void a_repeated_or_forced_restore_is_not_refused(void **state)
     world_run(world, 1200 * MS);
     RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING);
     put_many("other", 0, 1, 1000);
-    REFUSED("--force", .into = "cache", .flags = TORC_RESTORE_MISSING);
+    RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING);
+    assert_int_equal(report.keys, 0);
+    assert_int_equal(report.kept + report.left_out, 150);
+    assert_int_equal(length("other0"), 1000);
     RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
-    assert_int_not_equal(report.keys, 0);
+    assert_true(report.keys != 0 && report.left_out == 0);
+}
+
+/* ---- caches ---- */
+
+static void create_cache(uint32_t partitions, uint64_t memory)
+{
+    create_bucket((struct torc_bucket_info){.name = "cache",
+        .partitions = partitions,
+        .memory = memory,
+        .eviction = TORC_EVICTION_BY_AGE});
+}
+
+static unsigned count_present(const char *prefix, unsigned keys)
+{
+    unsigned present = 0;
+    for (unsigned i = 0; i < keys; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "%s%u", prefix, i);
+        present += length(key) != 0;
+    }
+    return present;
+}
+
+static void a_full_cache_fails_no_restore(void **state)
+{
+    (void)state;
+    static const struct torc_backup_options ways[] = {
+        {.flags = TORC_RESTORE_MISSING}, {.overwrite = true}};
+    put_many("order:", 0, 20, 1000);
+    create_cache(2, 100000);
+    const uint16_t cache = bucket;
+    put_many("page:", 0, 150, 1000);
+    const unsigned saved = count_present("page:", 150);
+    back_up();
+    put_many("later:", 0, 30, 1000);
+    const unsigned pages = count_present("page:", 150), later = count_present("later:", 30);
+    assert_true(pages < saved && later != 0);
+    for (size_t i = 0; i < 2; i++) {
+        struct torc_backup_options dry = ways[i];
+        dry.flags |= TORC_RESTORE_DRY_RUN;
+        bucket = 0;
+        put_many("order:", 0, 20, 0);
+        assert_string_equal(restore(dry), "");
+        assert_true(report.left_out == saved - pages && !report.fits);
+        assert_string_equal(restore(ways[i]), "");
+        assert_int_equal(report.left_out, saved - pages);
+        assert_int_equal(report.keys, ways[i].overwrite ? 20 + pages : 20);
+        assert_int_equal(count_present("order:", 20), 20);
+        bucket = cache;
+        assert_true(count_present("page:", 150) == pages && count_present("later:", 30) == later);
+    }
+}
+
+/* A worker lists only its 20 largest partitions. */
+static void a_cache_with_many_partitions_keeps_its_keys(void **state)
+{
+    (void)state;
+    create_cache(24, 480000);
+    put_many("page:", 0, 600, 1000);
+    const unsigned saved = count_present("page:", 600);
+    back_up();
+    RESTORE(.overwrite = true);
+    assert_true(report.keys == saved && report.left_out == 0);
+    for (unsigned i = 0; i < 600; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "page:%u", i);
+        (void)ACT(key, TORC_DO_DELETE);
+    }
+    RESTORE(.overwrite = false); /* the figures are not up to date yet */
+    assert_true(report.left_out == 0 && count_present("page:", 600) == saved);
+    put_many("live:", 0, 200, 1000);
+    const unsigned live = count_present("live:", 200), pages = count_present("page:", 600);
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    assert_int_equal(count_present("live:", 200), live);
+    assert_int_equal(count_present("page:", 600), pages + report.keys);
+    assert_int_equal(report.left_out, saved - pages - report.keys);
+}
+
+static void a_value_that_was_to_be_replaced_does_not_stay(void **state)
+{
+    (void)state;
+    create_cache(1, 100000);
+    put("long", 40000);
+    fill_map("large", 2000);
+    fill_map("same", 300);
+    back_up();
+    put("long", 1);
+    MUST("large", TORC_DO_DELETE);
+    fill_map("large", 1);
+    world_run(world, 500 * MS);
+    put_many("live:", 0, 78, 1000);
+    assert_true(length("long") == 1 && length("large") == 1 && length("same") == 300);
+    RESTORE(.overwrite = true);
+    assert_true(report.keys == 1 && report.left_out == 2 && report.kept == 0);
+    assert_true(length("long") == 0 && length("large") == 0 && length("same") == 300);
+    assert_int_equal(count_present("live:", 78), 78);
+}
+
+static void a_key_that_exceeds_its_cache_is_left_out(void **state)
+{
+    (void)state;
+    put("long", 200000);
+    put("short", 1);
+    back_up();
+    create_cache(1, 100000);
+    RESTORE(.into = "cache");
+    assert_true(report.keys == 1 && report.left_out == 1);
+    RESTORE(.into = "cache", .flags = TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
+    assert_true(report.kept == 1 && report.left_out == 1);
+    put("long", 1);
+    RESTORE(.into = "cache", .overwrite = true, .flags = TORC_RESTORE_FORCE);
+    assert_true(report.keys == 1 && report.left_out == 1 && length("long") == 0);
+}
+
+static bool fill_once(void *is_filled, uint64_t done, uint64_t all, uint64_t keys)
+{
+    (void)done, (void)all;
+    if (keys != 0 && !*(bool *)is_filled) {
+        *(bool *)is_filled = true;
+        put_many("live:", 0, 400, 1000);
+    }
+    return true;
+}
+
+static void a_cache_that_fills_meanwhile_keeps_its_keys(void **state)
+{
+    (void)state;
+    bool is_filled = false;
+    create_cache(1, 1000000);
+    put_many("page:", 0, 800, 1000);
+    back_up();
+    put_many("page:", 0, 800, 0);
+    RESTORE(.flags = TORC_RESTORE_MISSING, .progress = fill_once, .context = &is_filled);
+    assert_true(is_filled && report.left_out != 0 && report.keys > 400);
+    assert_int_equal(count_present("live:", 400), 400);
+    assert_int_equal(count_present("page:", 800), report.keys);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -661,6 +801,11 @@ TEST_GROUP(selective_restore)
         TEST(a_copy_that_barely_fits_needs_force),
         TEST(a_restore_that_fits_is_not_refused_for_an_estimate),
         TEST(a_repeated_or_forced_restore_is_not_refused),
+        TEST(a_full_cache_fails_no_restore),
+        TEST(a_cache_with_many_partitions_keeps_its_keys),
+        TEST(a_value_that_was_to_be_replaced_does_not_stay),
+        TEST(a_key_that_exceeds_its_cache_is_left_out),
+        TEST(a_cache_that_fills_meanwhile_keeps_its_keys),
     };
     return GROUP_RUN(tests);
 }

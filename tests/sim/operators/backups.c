@@ -282,20 +282,30 @@ static void note_puts(struct backups *backups, struct torc_client *client, bool 
     }
 }
 
-/* Many worlds have tiny caches or nearly full stores, so a restore may be refused for the sake of
- * their other keys. The operator then accepts that risk. */
+static bool restore_by_force(struct backups *backups, struct torc_client *client)
+{
+    struct backup_job *job = &backups->job;
+    job->options.flags |= TORC_RESTORE_FORCE;
+    const bool is_restored = program_restore(client, job, &backups->chosen.file);
+    job->options.flags &= ~(uint32_t)TORC_RESTORE_FORCE;
+    return is_restored;
+}
+
+/* Many worlds have nearly full stores, so a restore may be refused for the sake of their other
+ * keys. The operator then accepts that risk. A cache would not tell which keys it has left out, and
+ * the history needs each put, so there the operator lets it evict from the start. */
 static bool restore_chosen(struct backups *backups, struct torc_client *client)
 {
     struct backup_job *job = &backups->job;
+    for (unsigned i = 0; i < backups->run->plan.keys; i++)
+        if (buckets_evict(&backups->run->plan, i))
+            return restore_by_force(backups, client);
     if (program_restore(client, job, &backups->chosen.file))
         return true;
     if (!EXCUSED(restore_without_memory, strstr(job->message, "the restore does not fit") != NULL))
         return false;
     run_story(backups->run, "operator: the restore is forced");
-    job->options.flags |= TORC_RESTORE_FORCE;
-    const bool is_restored = program_restore(client, job, &backups->chosen.file);
-    job->options.flags &= ~(uint32_t)TORC_RESTORE_FORCE;
-    return is_restored;
+    return restore_by_force(backups, client);
 }
 
 bool backups_restore(struct backups *backups)

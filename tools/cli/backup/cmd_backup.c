@@ -269,6 +269,9 @@ static void print_restored(const struct cli *cli, const struct backup_summary *s
             printf(", of which %" PRIu64 " replace existing ones", report->replaced);
         if (report->kept != 0)
             printf("; %" PRIu64 " others stay as they are", report->kept);
+        if (report->left_out != 0)
+            printf("; %" PRIu64 " others %s left out, since their cache has no room",
+                report->left_out, is_dry ? "would be" : "were");
         if (report->ended != 0)
             printf("; %" PRIu64 " others had expired", report->ended);
         if (summary->gaps != NULL)
@@ -287,6 +290,7 @@ static void print_restored(const struct cli *cli, const struct backup_summary *s
     backup_set_gaps(json, summary);
     json_object_set(json, "accounts", report->accounts);
     cli_set_number(json, "kept", report->kept);
+    cli_set_number(json, "left_out", report->left_out);
     json_object_set_new(json, "dry_run", json_boolean(is_dry));
     if (is_dry) {
         cli_set_number(json, "replaced", report->replaced);
@@ -345,7 +349,7 @@ static int run_restore(struct cli *cli)
         backup_open(&reader, job, cli->argument[0]) ? cli_connect(cli, &status) : NULL;
     prepare_for_signals(cli, job);
     if (client != NULL && restore_file(&reader, client, &report)) {
-        if (cli->prefix != NULL && report.keys + report.kept + report.ended == 0)
+        if (cli->prefix != NULL && report.keys + report.kept + report.left_out + report.ended == 0)
             cli_say(cli, "no chosen key of the backup begins with %s%s", cli->prefix,
                 strchr(cli->prefix, '*') != NULL
                     ? "; a * in a prefix is not a wildcard: leave it out"
@@ -489,7 +493,9 @@ static const struct cli_row restore_rows[] = {
     {"--into", "NAME", "put the keys of one bucket into this other one, which is created if needed",
         0, take_into},
     {"--dry-run", NULL, "change nothing, and say what would change", 0, take_dry_run},
-    {"--force", NULL, "go on even if the keys do not seem to fit beside the others", 0, take_force},
+    {"--force", NULL,
+        "write all keys, even if they do not seem to fit or a cache must evict others", 0,
+        take_force},
     {"--threads", "N", "number of threads that write to the cluster (1)", 0, take_threads}, {0}};
 
 static const struct cli_item exits[] = {{"0", "done"},
@@ -566,6 +572,7 @@ const struct cli_verb cli_verbs_backup[] = {
         .exits = exits,
         .fields = CLI_ITEMS({"keys", "how many were restored"},
             {"kept", "keys that --missing or --lost has left as they are"},
+            {"left_out", "keys that were not restored, since their cache has no room"},
             {"dry_run, replaced",
                 "true with --dry-run; and then how many of the keys exist in the cluster"},
             {"fits", "with --dry-run: true if the cluster is known to have memory for the keys"},
