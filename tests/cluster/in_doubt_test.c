@@ -348,7 +348,7 @@ static void a_partition_without_memory_for_its_copy_is_a_gap(void **unused)
     if (!program_back_up(client, &job, &backup) || !backup_open(&reader, &job, backup.path))
         fail_msg("%s", job.message);
     assert_true(reader.summary != NULL && reader.summary->gaps != NULL);
-    assert_int_equal(reader.summary->keys, 5); /* all but the one in doubt */
+    assert_true(reader.summary != NULL && reader.summary->keys == 5); /* not the one in doubt */
     backup_close(&reader);
     close(backup.file);
 }
