@@ -219,6 +219,7 @@ def a_pair_becomes_healthy(first: Server, third: Server) -> None:
     first.ask(*re.findall("run: torc (.*)", said)[0].split())
     wait_until(lambda: [row["heads"] for row in members(first)] == [4, 4, 0])
     wait_until(lambda: json.loads(first.ask("status", "--json"))["health"] == "ok")
+    assert "not in force" not in first.ask("status"), "its file has three replicas, which two servers cannot hold"
 
 
 def a_small_member_joins_a_whole_cluster(fourth: Server) -> None:

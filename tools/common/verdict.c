@@ -274,6 +274,17 @@ static void judge_partitions(json_t *status)
         figure(status, "store", "store.prepared_oldest_s") >= BRANCH_IN_DOUBT_S);
 }
 
+static void judge_small_member(json_t *status)
+{
+    const long long id = status_number(status, "memory.small_member");
+    const long long without = status_number(status, "memory.partition_without_small");
+    if (id != 0 && without > 0)
+        add_detail(status, CONDITION(member_small),
+            "member %lld has so little memory that the whole store can hold only %.0f %% of what "
+            "the larger members could",
+            id, 100 * (double)status_number(status, "memory.partition_max") / (double)without);
+}
+
 static void judge_settings(json_t *status)
 {
     const long long us = figure(status, "longest_round_trip", "round_trip.us");
@@ -304,6 +315,7 @@ enum severity verdict_finish(json_t *status)
     judge_voters(status);
     judge_heads(status);
     judge_partitions(status);
+    judge_small_member(status);
     judge_settings(status);
     safety_add_text(status);
     const json_t *first = json_array_get(list_of(status), 0);

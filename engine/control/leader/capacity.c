@@ -387,6 +387,32 @@ bool capacity_suffices_without(struct membership *m, uint16_t slot)
     return m->capacity.usable < 2 || quota_if(m, slot, NULL) >= quota_floor(m->capacity.fullest);
 }
 
+static uint64_t blocks_of(const struct quota_fit_member *member)
+{
+    return (uint64_t)member->workers * member->blocks;
+}
+
+uint16_t capacity_small_member(const struct membership *m, uint32_t *without)
+{
+    const struct quota_fit_member *member = m->capacity.member;
+    struct quota_fit_member larger[TORC_NODES_MAX];
+    uint16_t smallest = STATE_NO_SLOT;
+    uint64_t least = UINT64_MAX;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        if (member[i].workers == 0 || blocks_of(&member[i]) >= least)
+            continue;
+        smallest = i;
+        least = blocks_of(&member[i]);
+    }
+    /* Several members may be equally small, and each would limit the quota alone. */
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        larger[i] = quota_fit_is_much_less(least, blocks_of(&member[i]))
+                        ? member[i]
+                        : (struct quota_fit_member){0};
+    *without = quota_that_fits(m, larger);
+    return quota_fit_is_much_less(m->capacity.fits, *without) ? smallest : STATE_NO_SLOT;
+}
+
 /* ---- the leader: the quota ---- */
 
 bool capacity_propose(struct membership *m, uint16_t class, uint32_t blocks)

@@ -393,6 +393,9 @@ int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t wor
 /* True if all replicas fit without that member after lowering the quota as far as possible, or if
  * that is not known. */
 bool capacity_suffices_without(struct membership *m, uint16_t slot);
+/* Returns the slot of the member with the least memory, if the larger members alone would allow a
+ * much higher quota, which is `without`. Else STATE_NO_SLOT. Call it after capacity_update. */
+uint16_t capacity_small_member(const struct membership *m, uint32_t *without);
 /* True if each member that is up has reported its memory since. If not, asks them; call again
  * later. */
 bool capacity_all_reported_since(struct membership *m, uint64_t at_ns);

@@ -129,6 +129,9 @@ enum condition_source {
     X(no_spare_memory, NOTICE, FIGURES, 0, NEVER,                                                  \
         "after the loss of one node the others could not hold all replicas",                       \
         "add a node, or delete keys")                                                              \
+    X(member_small, NOTICE, FIGURES, 0, NEVER,                                                     \
+        "a member has so little memory that it limits the whole store",                            \
+        "raise its memory.total, and restart it")                                                  \
     X(values_refused, NOTICE, NODE, QUIET, NEVER,                                                  \
         "writes were refused as FULL in the last minute, but no partition of this node is full "   \
         "now",                                                                                     \

@@ -14,6 +14,14 @@ static const char *durability_name(bool on_disk)
     return on_disk ? "disk" : "memory";
 }
 
+/* True if the bucket has as many replicas as there are data nodes beside a witness, and the file
+ * asks for more. Those cannot be had until another node joins. */
+static bool has_all_replicas_possible(const struct membership *m, uint32_t replicas)
+{
+    return state_has_witness(&m->state) && replicas == state_data_members(&m->state) &&
+           replicas < m->control->config.spec.replicas;
+}
+
 /* Writes the first setting that the configuration has otherwise than the cluster, as the option
  * that would apply it. False: there is none. */
 static bool unapplied(const struct membership *m, char *option, size_t bytes)
@@ -27,7 +35,7 @@ static bool unapplied(const struct membership *m, char *option, size_t bytes)
             text_print(option, bytes, "--durability %s", durability_name(on_disk));
         else if (spec->class.on_loss != aim.on_loss)
             text_print(option, bytes, "--on-loss %s", ring_on_loss_name(spec->class.on_loss));
-        else if (spec->replicas != aim.replicas)
+        else if (spec->replicas != aim.replicas && !has_all_replicas_possible(m, aim.replicas))
             text_print(option, bytes, "--replicas %u", spec->replicas);
     }
     return option[0] != 0;

@@ -441,6 +441,13 @@ static void status_memory(struct membership *m, struct text *text)
     text_add_line(text, "memory.sessions ",
         m->state.sessions_max > m->state.class[0].sessions ? m->state.sessions_max
                                                            : m->state.class[0].sessions);
+    uint32_t without;
+    const uint16_t small = capacity_small_member(m, &without);
+    if (small != STATE_NO_SLOT) {
+        text_add_line(text, "memory.small_member ", m->state.member[small].id);
+        text_add_line(
+            text, "memory.partition_without_small ", (uint64_t)without * QUOTA_BLOCK_BYTES);
+    }
     quotas_tell(m, text);
     if (divide_is_advised(m))
         text_add(text, "memory.division_advised yes\n");

@@ -44,6 +44,7 @@ static void older_releases_are_judged_by_their_figures(void **state)
     ASSERT_JUDGED("digests.needs_restart 1", "warning", replicas_differ);
     ASSERT_JUDGED("store.prepared_oldest_s 10", "warning", branch_in_doubt);
     ASSERT_JUDGED("memory.survives_loss no", "ok", no_spare_memory);
+    ASSERT_JUDGED("memory.small_member 3\nmemory.partition_without_small 9", "ok", member_small);
     ASSERT_JUDGED("cluster.transfers paused", "ok", transfers_paused);
     ASSERT_JUDGED("round_trip.us 1001\nround_trip.heartbeat_us 1000\nround_trip.lease_us 10000",
         "ok", timers_too_short);

@@ -170,6 +170,25 @@ static void the_quota_waits_for_a_small_member(void **state)
     sim_end(sim);
 }
 
+/* It is named also beside another that is as small, and no longer once the others suffice. */
+static void the_status_names_a_member_that_shrinks_the_store(void **state)
+{
+    (void)state;
+    const uint32_t blocks[7] = {BLOCKS, BLOCKS / 2, BLOCKS / 2, BLOCKS, BLOCKS, BLOCKS, BLOCKS};
+    struct sim *sim = sim_begin(96, 3, 7, 3);
+    for (uint32_t i = 0; i < 7; i++)
+        sim->node[i].blocks = blocks[i];
+    sim_boot(sim);
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    assert_true(story_says(sim, "memory.small_member", " 2"));
+    assert_true(story_says(sim, "memory.partition_without_small", " 128000"));
+    add(sim, 3);
+    add(sim, 4);
+    (void)SIM_UNTIL(sim, quota_of(sim) >= 1000, 5000 * MS);
+    assert_false(story_says(sim, "memory.small_member", ""));
+    sim_end(sim);
+}
+
 static void a_drained_member_is_emptied_under_a_lower_quota(void **state)
 {
     (void)state;
@@ -459,6 +478,7 @@ TEST_GROUP(membership_capacity)
         cmocka_unit_test(the_quota_never_goes_below_what_partitions_hold),
         cmocka_unit_test(lost_partitions_find_room_at_once),
         cmocka_unit_test(the_quota_waits_for_a_small_member),
+        cmocka_unit_test(the_status_names_a_member_that_shrinks_the_store),
         cmocka_unit_test(a_drained_member_is_emptied_under_a_lower_quota),
         cmocka_unit_test(members_may_have_different_memory),
         cmocka_unit_test(a_class_needs_memory_on_the_members),
