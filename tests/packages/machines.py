@@ -53,7 +53,7 @@ def enter_namespaces() -> None:
 class Machine:
     """A server at 10.0.0.NUMBER on which the package has just been installed."""
 
-    def __init__(self, site: Path, build: Path, number: int) -> None:
+    def __init__(self, site: Path, build: Path, number: int, before_start: str = "true") -> None:
         self.folder = site / f"10.0.0.{number}"
         self.home, self.etc = self.folder / "home", self.folder / "etc/torc"
         for name in "home", "bin", "etc/torc", "lib/torc":
@@ -70,7 +70,7 @@ class Machine:
         shutil.copy(ROOT / "debian/torc.yaml", self.etc)
         self.run(f"""ip address add 10.0.0.{number}/24 dev eth0; ip link set eth0 up
             torc key new --protect sign /etc/torc/keys; chgrp {USER} /etc/torc/keys; chmod 640 /etc/torc/keys
-            chown {USER}:{USER} /var/lib/torc; chmod 750 /var/lib/torc; systemctl start torcd""")
+            chown {USER}:{USER} /var/lib/torc; chmod 750 /var/lib/torc; {before_start}; systemctl start torcd""")
 
     def attempt(self, command: str) -> subprocess.CompletedProcess[str]:
         variables = {name: value for name, value in os.environ.items() if name not in ("TORC_SEED", "TORC_KEYS")}

@@ -69,9 +69,18 @@ def a_member_moves(first: Machine, second: Machine) -> None:
     assert [row["address"] for row in members(first).values()] == ["10.0.0.1:7400", "10.0.0.12:7400"]
 
 
+def a_reinstalled_server_serves_nothing(first: Machine, third: Machine) -> None:
+    """The package runs detect once. A busy machine may keep the members silent for that long."""
+    third.run("systemctl stop torcd; rm /var/lib/torc/*; cp ../first.yaml /etc/torc/torc.yaml")
+    third.repeat("torc server detect | grep 'still sends'")
+    third.run("systemctl start torcd")
+    assert third.attempt("torc put mine 1 --timeout 2").returncode != 0
+    first.repeat("torc member list | grep '10.0.0.3:.* down'")
+    assert "node 3 has joined" in third.repeat(JOIN.replace("--timeout 30", "--timeout 3"))  # it waits for its node
+
+
 def a_successor_has_its_vote(first: Machine, third: Machine) -> None:
     """It is a witness, so that no copy fills the time until the vote moves."""
-    third.run(JOIN)
     third.run("systemctl kill torcd")
     first.repeat("torc member list | grep '10.0.0.3:.* down'")
     third.run("rm /var/lib/torc/*; ip address flush dev eth0; ip address add 10.0.0.4/24 dev eth0")
@@ -83,8 +92,10 @@ def a_successor_has_its_vote(first: Machine, third: Machine) -> None:
 def main() -> None:
     enter_namespaces()
     os.umask(0o022)
+    build = Path(sys.argv[1]).resolve().parents[1]
     with tempfile.TemporaryDirectory(prefix="torc-mishaps-", ignore_cleanup_errors=True) as folder:
-        servers = [Machine(Path(folder), Path(sys.argv[1]).resolve().parents[1], number) for number in (1, 2, 3)]
+        servers = [Machine(Path(folder), build, number) for number in (1, 2)]
+        servers.append(Machine(Path(folder), build, 3, before_start="torc server detect"))
         first, second, third = servers
         try:
             for server in second, third:
@@ -94,6 +105,8 @@ def main() -> None:
             a_failed_join_is_taken_back(first, second)
             files_keep_their_acl_and_mount(second)
             a_member_moves(first, second)
+            third.run("cp /etc/torc/torc.yaml ../first.yaml; " + JOIN)
+            a_reinstalled_server_serves_nothing(first, third)
             a_successor_has_its_vote(first, third)
             assert first.repeat("torc get fruit") == "apple\n"
         finally:

@@ -48,11 +48,12 @@ static void print_result(const struct server *server)
     }
 }
 
-enum { LISTEN, JOIN, FOUND };
+enum { LISTEN, JOIN, FOUND, DETECT };
 
 static int run(struct cli *cli)
 {
-    static bool (*const commands[])(struct server *) = {server_listen, server_join, server_found};
+    static bool (*const commands[])(struct server *) = {
+        server_listen, server_join, server_found, server_detect};
     struct server server = {.cli = cli, .options = options, .steps = json_array()};
     server.has_systemd = systemd_runs_node(options.config);
     if (node_file_read(&server) && own_node_look(&server))
@@ -138,6 +139,9 @@ static const struct cli_subcommand subcommands[] = {
         "whose server has a new address moves there"},
     {"found", "ADDRESS [--keys FILE]", "--keys", run, FOUND,
         "begins a new, empty cluster at that address, with the configuration of one that is lost"},
+    {"detect", "", "", run, DETECT,
+        "keeps a node that has never run from starting a cluster of its own, if a cluster still "
+        "has a member on this server; the package runs it when it is installed"},
     {0}};
 
 const struct cli_verb cli_verbs_server[] = {

@@ -115,7 +115,8 @@ bool server_listen(struct server *server)
             return SERVER_FAIL(server, CLI_NO,
                 "this node has other members: use torc server join, or see \"Members that move\" "
                 "in addresses.md");
-    } else if (!own->is_running && !own->has_cluster && file->cluster.never_forms != 0) {
+    } else if ((!own->is_running || own->is_waiting) && !own->has_cluster &&
+               file->cluster.never_forms != 0) {
         return SERVER_FAIL(server, CLI_NO,
             "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
             file->data_dir);

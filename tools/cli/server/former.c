@@ -76,6 +76,16 @@ static bool hears_member(int fd, char host[ENDPOINT_NAME_BYTES])
     return false;
 }
 
+/* True if a cluster sends to any address of this server. */
+static bool is_sought(const struct server *server, char host[ENDPOINT_NAME_BYTES])
+{
+    const int fd = own_address_open_all(server);
+    const bool is_heard = fd >= 0 && hears_member(fd, host);
+    if (fd >= 0)
+        close(fd);
+    return is_heard;
+}
+
 bool former_cluster_is_silent(struct server *server)
 {
     const struct address_text address = address_text(server->self.member.address);
@@ -95,4 +105,20 @@ bool former_cluster_is_silent(struct server *server)
                             "would start a second one. Use torc server join, or stop that node if "
                             "its cluster is lost",
                             host, address.text);
+}
+
+/* Otherwise a reinstalled server would run the package's empty cluster until it joins, and the
+ * programs on it would read from and write to that one. */
+bool server_detect(struct server *server)
+{
+    char host[ENDPOINT_NAME_BYTES] = "";
+    server->is_done = !server->options.is_dry_run;
+    if (server->own.is_running || server->own.has_cluster || !is_sought(server, host))
+        return true;
+    server_say(server,
+        "the node at %s still sends to this server as a member of its cluster, so the node here "
+        "will start no cluster of its own: use torc server join",
+        host);
+    yaml_text_set(&server->file, "cluster.form", "never");
+    return node_file_check(server) && node_file_write(server);
 }

@@ -77,6 +77,13 @@ int own_address_open(const struct server *server)
     return socket_at(bound->is_any ? any : host, address.port, OWN_END);
 }
 
+int own_address_open_all(const struct server *server)
+{
+    const uint16_t port = server->self.member.address.port;
+    const int fd = socket_at("::", port, OWN_END); /* it gets IPv4 as well */
+    return fd >= 0 ? fd : socket_at("0.0.0.0", port, OWN_END);
+}
+
 bool own_address_take(struct server *server, const char *text)
 {
     char why[ENDPOINT_ERROR_BYTES];

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <netinet/in.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -125,6 +126,15 @@ static bool open_stopped(struct server *server, struct stopped_node *node, struc
     return true;
 }
 
+/* True if the node is alone at the package's address, and may form no cluster. If it had one all
+ * the same, its keys would be on disk, where they are found once it has stopped. */
+static bool has_file_to_wait(const struct server *server)
+{
+    const struct host_config *file = &server->before;
+    return file->members == 1 && file->member[0].address.ip == INADDR_LOOPBACK &&
+           file->cluster.never_forms != 0 && file->cluster.durability == RING_DURABILITY_DISK;
+}
+
 bool own_node_look(struct server *server)
 {
     const char *path = server->before.data_dir;
@@ -134,6 +144,7 @@ bool own_node_look(struct server *server)
         return SERVER_FAIL(server, CLI_NO, "%s: %s; try sudo", path, strerror(errno));
     if (is_locked(server)) {
         (void)own_node_ask(server, server->self.member.address, server->cli->timeout_ns);
+        server->own.is_waiting = server->own.is_silent && has_file_to_wait(server);
         return true;
     }
     if (!has_file(server, DIRECTORY_IDENTITY))
@@ -245,7 +256,7 @@ bool own_node_check_unused(struct server *server)
 {
     struct backup_job job = {0};
     struct stopped_node node;
-    if (server->own.is_silent)
+    if (server->own.is_silent && !server->own.is_waiting)
         return SERVER_FAIL(server, CLI_NO,
             "torcd runs here, but does not serve as %s says, so its data cannot be checked: stop "
             "it, and repeat this command",

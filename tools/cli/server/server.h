@@ -6,7 +6,7 @@
  *   first.c       listen and found     own_node.c     what the node here holds; its data_dir
  *   join.c        join                 own_address.c  chooses and checks the node's address
  *   follow.c      waits for the copy   systemd.c      stops and starts torcd
- *   former.c      looks for a cluster that this server has belonged to
+ *   former.c      looks for a cluster that this server has belonged to; detect
  *   start_check.c could a node start with the new file?
  *   store_size.c  would this node shrink the cluster's store?
  *   survival.c    would the cluster survive one more failure?
@@ -44,8 +44,9 @@ struct server_entry {
 /* The node on this machine, as the command has found it. */
 struct own_node {
     bool is_running;
-    bool is_silent;                      /* it runs, but has no ring at the address in its file */
-    bool has_cluster;                    /* if so, the other fields describe that cluster */
+    bool is_silent;   /* it runs, but has no ring at the address in its file */
+    bool is_waiting;  /* it is silent, and its file is as server_detect leaves it */
+    bool has_cluster; /* if so, the other fields describe that cluster */
     char memory_bucket[RING_NAME_BYTES]; /* one that a restart would empty; "": there is none */
     bool shows_data;                     /* false says nothing of a stopped node's keys */
     uint64_t cluster, stored_bytes;      /* the bytes of its keys are known only while it runs */
@@ -128,6 +129,8 @@ void survival_warn(const struct server *server, const json_t *status, const stru
 bool former_members_are_gone(struct server *server);
 /* Checks for a few seconds that no cluster sends to the address of `self`. */
 bool former_cluster_is_silent(struct server *server);
+/* Listens likewise at all addresses. If a cluster sends, it forbids the node to form its own. */
+bool server_detect(struct server *server);
 
 /* ---- node_file.c ---- */
 
@@ -165,6 +168,8 @@ bool own_address_choose(struct server *server, struct torc_addr peer);
 bool own_address_check(struct server *server);
 /* Returns a UDP socket that gets the packets for `self`, or a negative errno. */
 int own_address_open(const struct server *server);
+/* The same for its port at all addresses of this server. */
+int own_address_open_all(const struct server *server);
 
 /* ---- own_node.c ---- */
 
