@@ -221,6 +221,51 @@ static void a_closed_connection_gets_no_time_behind_a_pop(void **state)
     decide();
 }
 
+/* Otherwise a queue of pops would take one timeout each while the cluster refuses writes. */
+static void a_refused_pop_gives_no_time_to_those_behind_it(void **state)
+{
+    (void)state;
+    say(table, "GETDEL a\nGETDEL b\nGETDEL c\n");
+    table->door.now_ns += DOOR_ANSWER_NS;
+    played_trouble(TORC_REFUSED, TORC_STATUS_TOO_FEW, 1);
+    assert_int_equal(played_step(false), 1);
+    assert_int_equal(played_writes(), 0);
+    assert_null(table->connection->first);
+}
+
+/* Otherwise each of them would silence the connection for pop_wait. */
+static void overdue_pops_behind_an_unknown_one_are_not_sent(void **state)
+{
+    (void)state;
+    static const char *const queues[] = {"GETDEL q\nLPOP l\nGET page\n",
+        "GETDEL q\nWATCH w\nLPOP l\nLPOP l\nLPOP l\nLPOP l\nGET page\nUNWATCH\n",
+        "GETDEL q\nMULTI\nLRANGE l 0 -1\nDEL l\nEXEC\nGET page\n",
+        "GETDEL q\nEVAL \"return redis.call('lpop', KEYS[1])\" 1 l\nGET page\n", NULL};
+    check(table, "RPUSH l x\n", ":1\r\n");
+    for (const char *const *queue = queues; *queue != NULL; queue++) {
+        leave_in_doubt(*queue);
+        assert_true(says_after(table->settings.pop_wait_ns, "-TRYAGAIN"));
+        assert_true(says_after(0, "$4\r\ntext"));
+        decide();
+        check(table, "LLEN l\n", ":1\r\n");
+    }
+}
+
+static void other_pops_behind_a_waiting_one_run(void **state)
+{
+    (void)state;
+    check(table, "RPUSH l settled blocking recent\n", ":3\r\n");
+    leave_in_doubt("GETDEL q\nLPOP l\n");
+    assert_false(says_after(table->settings.pop_wait_ns / 2, "-"));
+    decide();
+    assert_true(says_after(0, "settled"));
+    leave_in_doubt("GETDEL q\nBLPOP l 0\n");
+    assert_false(says_after(table->settings.pop_wait_ns - 1, "-"));
+    say(table, "LPOP l\n");
+    assert_true(says_after(1, "blocking") && says_after(0, "recent"));
+    decide();
+}
+
 static void the_key_of_a_lost_pop_is_logged_as_text(void **state)
 {
     (void)state;
@@ -255,6 +300,9 @@ int main(void)
         TEST(commands_behind_a_pop_that_is_settled_get_their_time),
         TEST(without_pop_wait_a_pop_ends_at_its_timeout),
         TEST(a_closed_connection_gets_no_time_behind_a_pop),
+        TEST(a_refused_pop_gives_no_time_to_those_behind_it),
+        TEST(overdue_pops_behind_an_unknown_one_are_not_sent),
+        TEST(other_pops_behind_a_waiting_one_run),
         TEST(the_key_of_a_lost_pop_is_logged_as_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,8 +90,7 @@ static const struct setting settings_table[] = {
     {{"pop_wait", OUT(pop_wait), CONFIG_DURATION, 0, UINT64_C(86400000000000), pop_waits, "60s"},
         "TIME",
         "how long a pop whose outcome is unknown waits beyond --timeout; or unlimited. Then it "
-        "gets "
-        "UNKNOWN, and what it has removed may be lost"},
+        "gets UNKNOWN, and what it has removed may be lost"},
     {{"script_time", OUT(script_time), CONFIG_DURATION, 10000000, UINT64_C(600000000000), NULL,
          "5s"},
         "TIME", "how long a script may run; then it gets an error, and changes nothing"},

@@ -61,13 +61,22 @@ static void log_keys(const struct task *task)
 
 /* ---- waiting ---- */
 
+static bool is_blocking(const struct command *command)
+{
+    return command->hooks != NULL && command->hooks->awaits_outcome;
+}
+
+bool pop_wait_refuses(const struct task *task)
+{
+    return task->command->is_overdue && !is_blocking(task->command);
+}
+
 bool pop_wait_begin(struct task *task)
 {
-    const struct command_hooks *hooks = task->command->hooks;
     struct door *door = task->command->connection->door;
     const uint64_t wait_ns = task->takes ? door->settings->pop_wait_ns : 0;
     TORC_ASSERT(task->pop_wait.state == POP_WAIT_NONE);
-    if ((hooks != NULL && hooks->awaits_outcome) || wait_ns == DOOR_UNLIMITED) {
+    if (is_blocking(task->command) || wait_ns == DOOR_UNLIMITED) {
         task->pop_wait.state = POP_WAIT_UNLIMITED;
     } else if (wait_ns != 0) {
         task->pop_wait.state = POP_WAIT_LIMITED;
@@ -98,10 +107,12 @@ void pop_wait_conclude(const struct task *task, bool is_unknown)
     if (door->now_ns < command->deadline_ns || door->settings->pop_wait_ns == 0 ||
         connection->fence.close != 0)
         return;
+    for (struct command *i = connection->waiting; i != NULL; i = i->next) {
+        i->is_overdue |= is_unknown && i->deadline_ns <= door->now_ns;
+        i->deadline_ns = door->now_ns + door_answer_ns(door);
+    }
     if (command->parent != NULL) /* a MULTI that runs command by command */
         command_extend(command->parent);
-    for (struct command *i = connection->waiting; i != NULL; i = i->next)
-        i->deadline_ns = door->now_ns + door_answer_ns(door);
 }
 
 void pop_waits_step(struct door *door)

@@ -4,6 +4,10 @@
  * pop does, that data would be lost. So its task waits here until the write is settled, for at most
  * the setting pop_wait (rule P14). Then it ends as UNKNOWN after all, and its keys are logged.
  *
+ * The commands behind it then get their timeout anew. But if it has ended as UNKNOWN, those whose
+ * timeout has passed meanwhile are *overdue*, and may take no data. Otherwise each pop in the queue
+ * would wait as long again.
+ *
  * The attempt of a blocking command waits without a limit, since its client has asked to block.
  *
  * Context: the thread of the event loop.
@@ -33,14 +37,17 @@ struct pop_wait {
 
 TAILQ_HEAD(pop_waits, task); /* in the order of their limits */
 
+/* True if a task that takes data must not be sent, since its command is overdue. */
+bool pop_wait_refuses(const struct task *task);
+
 /* Call when the task's write has become unsettled. False: the task is to end now. */
 bool pop_wait_begin(struct task *task);
 
 /* Call when that write is settled. True: the task has waited until now, and is to end. */
 bool pop_wait_end(struct task *task);
 
-/* Call before a task ends that has been sent and takes data. It logs a possible loss, and gives the
- * commands that had to wait behind it their time again. */
+/* Call before a task ends that takes data, unless it was refused by its deadline. It logs a
+ * possible loss, and gives the commands that had to wait behind it their time again. */
 void pop_wait_conclude(const struct task *task, bool is_unknown);
 
 /* Ends the tasks whose time is over. Call from door_step. */

@@ -74,6 +74,7 @@ struct command {
     bool puts_back;     /* what it has popped for a client that has left; nothing may refuse that */
     bool is_last;       /* its connection takes no request behind it */
     bool is_charged;    /* to the budget, since it was read ahead */
+    bool is_overdue;    /* see pop_wait.h */
     uint32_t request_bytes; /* if is_charged */
     uint32_t unsettled;     /* of its writes */
     uint32_t takes_max; /* COMMAND_MAY_TAKE_LESS: entries that its plan may take; 0: any number */
