@@ -228,6 +228,22 @@ static void other_keys_drop_no_write_whose_keys_are_hard_to_foresee(void **state
     }
 }
 
+static void keys_are_noted_wherever_a_command_names_them(void **state)
+{
+    (void)state;
+    check(table, "TABLE.CREATE t SHARDS 1\n", "+OK\r\n");
+    const struct connection *gone = send_and_close(
+        "GET a\nTABLE.UPSERT t '{\"_id\":\"a\"}' '{\"n\":2}'\nZADD z 1 x\nZUNIONSTORE sum 2 z "
+        "none\n"
+        "XGROUP CREATE stream g 0 MKSTREAM\nXREADGROUP GROUP g c STREAMS other:stream >\n"
+        "SINTERSTORE both one two\nLMOVE from to LEFT LEFT\nSET done 1\n",
+        0, AFTER_WAITING);
+    use_other_keys(10);
+    settle(table);
+    assert_false(was_told(gone, DROPPED));
+    check(table, "GET done\n", "$1\r\n1\r\n");
+}
+
 static void the_writes_before_a_dropped_one_in_its_batch_run(void **state)
 {
     (void)state;
@@ -358,6 +374,7 @@ int main(void)
         TEST(no_number_of_other_keys_drops_a_write),
         TEST(other_keys_take_no_memory_unless_a_script_waits),
         TEST(other_keys_drop_no_write_whose_keys_are_hard_to_foresee),
+        TEST(keys_are_noted_wherever_a_command_names_them),
         TEST(the_writes_before_a_dropped_one_in_its_batch_run),
         TEST(a_client_that_does_not_read_blocks_no_key_for_long),
         TEST(a_command_waits_only_until_its_timeout),
