@@ -159,6 +159,24 @@ void client_core_prolong_results(struct client_core *core, uint64_t ns);
 /* Ends the call with that context, as its deadline would. It must have begun. Not from done(). */
 void client_core_interrupt(struct client_core *core, const void *context);
 
+/* Chooses calls by the context with which they were submitted. */
+struct client_choice {
+    bool (*has)(const void *wanted, const void *context); /* NULL: the context must be `wanted` */
+    const void *wanted;
+};
+
+static inline bool client_is_chosen(struct client_choice choice, const void *context)
+{
+    return choice.has != NULL ? choice.has(choice.wanted, context) : context == choice.wanted;
+}
+
+/*
+ * Cancels calls, and returns how many it has found. The next step ends them with status STOPPED,
+ * but a write only once it is certain never to take effect (rule S7). Until then the write goes on,
+ * and may end as any other does. done() may call this.
+ */
+uint32_t client_core_cancel(struct client_core *core, struct client_choice choice);
+
 /* One loop: receives, sends, and ends calls. See struct torc_burst. */
 void client_core_step(struct client_core *core, struct torc_burst *burst);
 

@@ -215,6 +215,7 @@ static void begin(const struct client_core *core, struct client_request *restric
     request->has_body = shape == CALL_WITH_BODY;
     request->state = CLIENT_SUBMITTED;
     request->tries = request->retries = request->hint = 0;
+    request->is_cancelled = false;
     if (WIRE_OP_IS_READ(call->operation)) {
         request->level = call->level & 3u;
         request->to = call->to & 3u;
@@ -349,6 +350,8 @@ void client_core_step(struct client_core *core, struct torc_burst *burst)
     core->burst = burst;
     core->waking = false;
     burst->tx_used = 0;
+    if (TORC_UNLIKELY(core->has_cancelled))
+        client_end_cancelled(core);
     for (uint32_t i = 0; i < burst->rx_count; i++)
         client_receive(core, &burst->rx[i]);
     if (TORC_UNLIKELY(core->ring_whole))

@@ -86,7 +86,7 @@ static void later(
     core->counters.busy += reply->status == TORC_STATUS_BUSY;
     core->counters.not_ready += reply->status == TORC_STATUS_NOT_READY;
     core->has_met_rate_limit |= reply->status == TORC_STATUS_RATE_LIMIT;
-    request->hint = (uint8_t)reply->status;
+    request->hint = reply->status & CLIENT_HINT_MASK;
     /* C7: the results that occupy the head's room may be waiting for this write's slot. */
     if (request->large != CLIENT_NO_LARGE && reply->status == TORC_STATUS_BUSY &&
         client_reserves_room(request->operation, request->argument) &&
@@ -120,7 +120,7 @@ static void read_refused(
     if (lease && core->config.spread_reads && request->level != WIRE_READ_TAIL &&
         request->to == CLIENT_TO_ANY && request->place != 0 && request->place < length) {
         core->counters.read_fallbacks++;
-        request->hint = (uint8_t)reply->status;
+        request->hint = reply->status & CLIENT_HINT_MASK;
         if (request->large != CLIENT_NO_LARGE && core->large[request->large].active)
             client_large_want_again(
                 core, &core->large[request->large], core->large[request->large].fragments, 0);
@@ -281,6 +281,8 @@ static bool is_former_limit(const struct client_core *core, const struct client_
 static __attribute__((noinline)) void not_ok(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
+    if (!client_is_read(request) && client_write_refused(core, request, reply))
+        return;
     if (reply->status == TORC_STATUS_NO_BUCKET && request->has_body &&
         !client_buckets_stay(core, request, core->ring)) {
         client_end(core, request, 0, TORC_STATUS_NO_BUCKET);

@@ -20,7 +20,7 @@
 #define POLL_NS 50000000u   /* between two looks for one */
 
 /* The other steps of a transaction only lock keys, or write keys that they have locked. */
-static bool may_overwrite(const struct client_request *request)
+bool client_may_overwrite(const struct client_request *request)
 {
     return !client_is_read(request) && (!request->has_body || request->operation == WIRE_OP_COMMIT);
 }
@@ -29,7 +29,7 @@ __attribute__((noinline)) void client_report_unknown(
     struct client_core *core, struct client_request *request, const struct client_result *result)
 {
     /* done() may use the request for another call. */
-    const uint64_t number = may_overwrite(request) ? request->number : 0;
+    const uint64_t number = client_may_overwrite(request) ? request->number : 0;
     const uint32_t partition = request->partition;
     core->counters.unknown++;
     core->unknown = (struct client_unknown){.request = client_is_read(request) ? NULL : request,

@@ -23,6 +23,13 @@ enum client_state {
     CLIENT_DELAYED,
 };
 
+/* Where the packets that a write has sent so far can still take effect (cancel.c). */
+enum client_copies {
+    CLIENT_COPIES_AT_HEAD = 0, /* only at the present head */
+    CLIENT_COPIES_BARRED,      /* nowhere */
+    CLIENT_COPIES_ANYWHERE,
+};
+
 /* Two cache lines: what sending needs, and what the answer needs. The call's fields are in the
  * order of struct client_call, so that few moves copy them. */
 struct client_request {
@@ -32,9 +39,17 @@ struct client_request {
     uint16_t key_bytes;
     uint16_t bucket; /* of the key */
     uint8_t operation;
-    uint8_t flags : 4;   /* enum wire_request_flag */
-    uint8_t level : 2;   /* reads: enum wire_read_level */
-    uint8_t to : 2;      /* reads: enum client_to */
+    union {
+        struct {
+            uint8_t flags : 4; /* enum wire_request_flag */
+            uint8_t level : 2; /* reads: enum wire_read_level */
+            uint8_t to : 2;    /* reads: enum client_to */
+        };
+        struct {
+            uint8_t : 4;
+            uint8_t copies : 2; /* writes: enum client_copies */
+        };
+    };
     uint8_t class;       /* of the key */
     uint8_t place;       /* reads: position of the member to ask; CLIENT_ANYWHERE: none yet */
     uint32_t generation; /* reads: counts uses of the slot, for unique numbers; never 0 */
@@ -64,10 +79,12 @@ struct client_request {
     uint8_t state;        /* enum client_state */
     uint8_t tries;        /* sent so many times before without an answer: backoff */
     uint8_t retries;      /* for the result */
-    uint8_t hint;         /* last enum torc_status that a node gave; 0: none */
+    uint8_t hint : 7;     /* last enum torc_status that a node gave; 0: none */
+    bool is_cancelled : 1;
 };
 static_assert(sizeof(struct client_request) == 128, "two lines");
 static_assert(offsetof(struct client_request, done) == 64, "what an answer needs in the second");
+#define CLIENT_HINT_MASK  127u
 #define CLIENT_NO_LARGE   UINT16_MAX
 #define CLIENT_ANYWHERE   UINT8_MAX
 #define CLIENT_CLASS_SCAN UINT8_MAX /* `class` of a scan, which client_scan_route places */

@@ -261,6 +261,24 @@ static uint16_t vnode_unknown(
     return wire_operation_is_reserved(request->operation) ? TORC_STATUS_NO_SERVICE : TORC_STATUS_OK;
 }
 
+/* S7: a client takes TOO_FEW as proof that its write is not in the log. True if that would be wrong
+ * for a request that its session takes for new. */
+static bool too_few_would_mislead(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if ((chain->refuses & CHAIN_REFUSES_TOO_FEW) == 0 ||
+        !session_may_overlook(set->sessions, vnode))
+        return false;
+    for (uint64_t i = chain->applied + 1; i <= log_last(set->chains.log, vnode); i++) {
+        const struct wire_request *logged = &log_entry(set->chains.log, vnode, i)->request;
+        if (logged->number == request->number &&
+            memcmp(&logged->session, &request->session, sizeof request->session) == 0)
+            return true;
+    }
+    return false;
+}
+
 void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     const struct vnode_caller *caller)
 {
@@ -288,6 +306,8 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
     struct torc_answer answer;
     enum session_verdict verdict =
         session_request(set->sessions, vnode, request, caller->life, set->chains.now_ns, &answer);
+    if (verdict == SESSION_NEW && too_few_would_mislead(set, vnode, request))
+        verdict = SESSION_IN_FLIGHT;
     /* A retry gets its answer before anything can refuse it, since the write has taken effect. Its
      * key may even have moved to a child partition since then (rule D8). */
     if (verdict != SESSION_NEW)

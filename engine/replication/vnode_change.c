@@ -103,8 +103,9 @@ static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
     session_forget_in_flight(set->sessions, vnode);
     for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
-        if (wire_operation_is_numbered(request->operation))
-            (void)session_in_flight(set->sessions, vnode, request);
+        if (wire_operation_is_numbered(request->operation) &&
+            !session_in_flight(set->sessions, vnode, request))
+            session_overlooked(set->sessions, vnode);
     }
 }
 

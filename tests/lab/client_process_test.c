@@ -175,6 +175,55 @@ static void a_callback_settles_its_write(void **state)
     torc_client_close(write.client);
 }
 
+/* ---- cancelled calls ---- */
+
+struct cancelling {
+    struct torc_client *client;
+    struct cancelling *next; /* whose calls the first callback cancels, or NULL */
+    unsigned ended[TORC_OUTCOME_UNKNOWN + 1];
+};
+
+static void count_end(void *context, const struct torc_result *result)
+{
+    struct cancelling *calls = context;
+    calls->ended[result->outcome]++;
+    assert_int_equal(
+        result->status, result->outcome == TORC_DONE ? TORC_STATUS_OK : TORC_STATUS_STOPPED);
+    if (calls->next != NULL)
+        assert_int_equal(torc_client_cancel(calls->client, calls->next), 0);
+    calls->next = NULL;
+}
+
+static void calls_are_cancelled_by_their_context(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("cancelled", 8);
+    struct cancelling sent = {.client = client}, unsent = {.client = client, .next = &sent};
+    assert_int_equal(torc_client_cancel(NULL, &sent), -TORC_EINVAL);
+    assert_int_equal(torc_client_cancel(client, &sent), -TORC_ENOTFOUND);
+    pause_nodes();
+    assert_int_equal(torc_client_add(client, "cancelled", 9, 1, LONG_NS, count_end, &sent), 0);
+    assert_int_equal(torc_client_get(client, "cancelled", 9, LONG_NS, count_end, &sent), 0);
+    assert_int_equal(torc_client_poll(client, 0), 0);
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(
+            torc_client_add(client, "cancelled", 9, 10, LONG_NS, count_end, &unsent), 0);
+    assert_int_equal(torc_client_cancel(client, &unsent), 0);
+    assert_int_equal(torc_client_pending(client), 4);
+    while (torc_client_pending(client) > 1)
+        torc_client_poll(client, LONG_NS);
+    assert_int_equal(unsent.ended[TORC_REFUSED], 2);
+    assert_int_equal(sent.ended[TORC_OUTCOME_UNKNOWN], 1);
+    assert_string_equal(
+        torc_client_status_text(client, TORC_STATUS_STOPPED), "the call was cancelled");
+    resume_nodes();
+    while (torc_client_pending(client) > 0)
+        torc_client_poll(client, LONG_NS);
+    assert_int_equal(sent.ended[TORC_DONE], 1);
+    assert_int_equal(add(client, "cancelled", 1), 3);
+    torc_client_close(client);
+}
+
 /* ---- fork ---- */
 
 /* A child must not use assertions: a failed one would go on with the other tests. */
@@ -462,6 +511,7 @@ int main(void)
         cmocka_unit_test(a_waiting_write_is_settled_with_its_result),
         cmocka_unit_test(another_call_gives_an_unknown_write_up),
         cmocka_unit_test(a_callback_settles_its_write),
+        cmocka_unit_test(calls_are_cancelled_by_their_context),
         cmocka_unit_test(options_of_a_later_release_are_refused),
         cmocka_unit_test(children_are_new_clients_and_leave_the_parent_alone),
         cmocka_unit_test(a_failed_assertion_ends_calls_and_not_the_program),

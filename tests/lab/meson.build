@@ -197,6 +197,8 @@ if get_option('b_sanitize') == 'none'
     test('python-outage-' + loop, own_net, args: [files('lab_python_outage'), loop], env: lab_env,
       depends: [libtorc, torcd, torc], suite: ['cluster', 'plain'], timeout: 300)
   endforeach
+  test('python-cancel', own_net, args: files('lab_python_cancel'), env: lab_env, depends: [libtorc, torcd, torc],
+    suite: ['cluster', 'plain'], timeout: 300)
   test('lab-largest-value', own_net, args: files('lab_largest_value'), env: lab_env,
     depends: [libtorc, torcd, torc, get_variable('torc_redis', [])],
     suite: ['cluster', 'plain'], timeout: 300)

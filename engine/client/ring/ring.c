@@ -385,6 +385,8 @@ void client_ring_adopt(struct client_core *core)
     const bool sessions_end = former == NULL || changes_over || is_another_life(former, ring);
     client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
     client_buckets_follow(core, ring, former != NULL && client_rings_are_disjoint(former, ring));
+    if (!sessions_end)
+        client_copies_follow(core, ring);
     if (former != NULL)
         uproot_all(core, sessions_end);
     if (sessions_end)

@@ -103,6 +103,21 @@ void client_acts_interrupt(struct client_acts *acts, const void *context)
         job->kind->interrupt(job);
 }
 
+/* ---- cancelling ---- */
+
+static uint32_t cancel_among(const struct act_jobs *jobs, struct client_choice choice)
+{
+    uint32_t found = 0;
+    for (struct act_job *job = jobs->first; job != NULL; job = job->next)
+        found += job->kind->cancel != NULL && job->kind->cancel(job, choice);
+    return found;
+}
+
+uint32_t client_acts_cancel(struct client_acts *acts, struct client_choice choice)
+{
+    return cancel_among(&acts->running, choice) + cancel_among(&acts->paused, choice);
+}
+
 /* ---- all jobs ---- */
 
 void client_acts_init(

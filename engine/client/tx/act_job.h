@@ -22,6 +22,8 @@ struct act_job_kind {
     /* Of a job that can be acts->unknown. `settle` sets `settler`. */
     int (*settle)(struct act_job *job, uint64_t deadline_ns);
     void (*interrupt)(struct act_job *job);
+    /* True if the job was chosen. It moves no job to another list. NULL: the job has no caller. */
+    bool (*cancel)(struct act_job *job, struct client_choice choice);
 };
 
 struct act_job {

@@ -103,7 +103,7 @@ void open_give_up(struct txn_open *open, enum open_verdict verdict, enum torc_st
 {
     if (!open_is_running(open))
         return;
-    open->verdict = open->tx->is_settled ? OPEN_REFUSES : verdict;
+    open->verdict = open_is_last_attempt(open) ? OPEN_REFUSES : verdict;
     open->status = status;
 }
 
@@ -398,6 +398,25 @@ static void interrupt_open(struct act_job *job)
         abort_attempt(open);
 }
 
+/* Only a DECIDE that is in the core can still let the attempt take effect. */
+static bool cancel_open(struct act_job *job, struct client_choice choice)
+{
+    struct txn_open *open = (struct txn_open *)job;
+    if (open->tx == NULL || open->tx->commit.open != open ||
+        !client_is_chosen(choice, open->tx->commit.context))
+        return false;
+    open->is_cancelled = true;
+    if (open->phase == OPEN_DECIDING) {
+        (void)client_core_cancel(job->acts->core, (struct client_choice){.wanted = open->requests});
+    } else if (open->phase != OPEN_DECIDED) {
+        open->verdict = OPEN_REFUSES;
+        open->status = TORC_STATUS_STOPPED;
+        if (job->is_paused)
+            act_job_pause(job, 0);
+    }
+    return true;
+}
+
 static struct txn_action *add_check(struct txn_open *open, uint32_t key, enum torc_do verb)
 {
     struct txn_action *check = &open->check[open->checks++];
@@ -412,7 +431,8 @@ static bool begin_attempt(struct torc_transaction *tx)
         .stop = stop_open,
         .free = free_open,
         .settle = settle_open,
-        .interrupt = interrupt_open};
+        .interrupt = interrupt_open,
+        .cancel = cancel_open};
     struct client_acts *acts = tx->acts;
     size_t checks = 1;
     for (size_t i = 0; i < tx->keys; i++)

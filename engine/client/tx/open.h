@@ -58,7 +58,8 @@ struct txn_open {
     enum open_phase phase;
     enum open_verdict verdict;
     enum torc_status status;
-    size_t refused; /* index of a queued action that has refused, or SIZE_MAX */
+    bool is_cancelled; /* its commit is */
+    size_t refused;    /* index of a queued action that has refused, or SIZE_MAX */
     uint64_t wake_ns;
     uint64_t deadline_ns; /* the latest of its calls */
     uint64_t losses;      /* T37: when it began */
@@ -102,6 +103,12 @@ static inline void open_wake(struct txn_open *open, uint64_t due_ns)
 static inline bool open_is_running(const struct txn_open *open)
 {
     return open->tx != NULL && open->verdict == OPEN_GOES_ON;
+}
+
+/* True if a failure ends the commit, instead of repeating it. */
+static inline bool open_is_last_attempt(const struct txn_open *open)
+{
+    return open->tx->is_settled || open->is_cancelled;
 }
 
 /* ---- open.c ---- */

@@ -69,7 +69,7 @@ static void stage_failed(struct txn_open *open, uint32_t stage, const struct cli
     const bool is_passing = status == TORC_STATUS_WRONG_PARTITION || status == TORC_STATUS_HELD;
     if (open->phase == OPEN_DECIDING)
         open->phase = OPEN_HOLDING;
-    if (result->outcome == TORC_REFUSED && is_passing && !open->tx->is_settled) {
+    if (result->outcome == TORC_REFUSED && is_passing && !open_is_last_attempt(open)) {
         open->retry_ns = open->job.acts->now_ns + RETRY_NS;
         if (stage == WIRE_STAGE_RENEW)
             open->renew_ns = 0;

@@ -98,6 +98,16 @@ bool session_in_flight(
     return true;
 }
 
+void session_overlooked(struct session_table *table, uint32_t vnode)
+{
+    table->vnodes[vnode].overlooks = true;
+}
+
+bool session_may_overlook(const struct session_table *table, uint32_t vnode)
+{
+    return table->vnodes[vnode].overlooks;
+}
+
 void session_deferred(struct session_table *table, struct session *session, uint64_t number)
 {
     if (number >= session_span_lowest(session->appended) &&
@@ -206,6 +216,7 @@ bool session_leave(
 void session_forget_in_flight(struct session_table *table, uint32_t vnode)
 {
     struct session_vnode *owner = &table->vnodes[vnode];
+    owner->overlooks = false;
     owner->idle_cursor = 0;
     owner->idle_from_ns = 0;
     owner->changed_ns = table->now_ns;

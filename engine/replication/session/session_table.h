@@ -63,6 +63,7 @@ struct session_vnode {
     uint32_t unused; /* link to the first of these that is not in use */
     uint32_t lent;   /* windows that have a holder */
     uint32_t window_cursor, idle_cursor, account_cursor; /* where these searches continue */
+    bool overlooks;                                      /* see session_may_overlook */
     uint64_t idle_from_ns; /* no session was last used before that; 0: not known */
     uint64_t round_ns;     /* the same among those before idle_cursor */
     uint64_t changed_ns;   /* all sessions count as used then, when the chain last changed */

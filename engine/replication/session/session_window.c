@@ -53,6 +53,8 @@ void session_give_back(struct session_table *table, uint32_t vnode, struct sessi
     TORC_ASSERT(!needs_window(session));
     holders_of(table, vnode)[(session->first - vnode * table->stride) / table->window] = 0;
     table->vnodes[vnode].lent--;
+    if (is_in_flight(session))
+        session_overlooked(table, vnode);
     session->appended = 0; /* a retry may make a second entry, which is not applied */
     move_to(table, session, session_own_slot(table, vnode, session_index(table, session)), 0);
 }

@@ -142,6 +142,7 @@ FUNCTIONS: dict[str, list[Any]] = {
     "torc_client_use": [c.c_int, pointer, u16],
     "torc_client_call": [c.c_int, pointer, c.POINTER(torc_call), OnResult, pointer],
     "torc_client_settle": [c.c_int, pointer, u64],
+    "torc_client_cancel": [c.c_int, pointer, pointer],
     "torc_result_look": [torc_look, c.POINTER(torc_result)],
     "torc_client_scan": [c.c_int, pointer, c.POINTER(torc_scan), OnResult, pointer],
     "torc_scanned_next": [c.c_bool, c.POINTER(torc_scanned), c.POINTER(torc_scanned_key)],
@@ -167,6 +168,7 @@ FUNCTIONS: dict[str, list[Any]] = {
     "torc_log_trim": [c.c_int, pointer, u64, OnResult, pointer],
     "torc_log_status_text": [text, c.c_int],
 }
+OPTIONAL = {"torc_client_cancel"}  # libtorc has it from 0.7 on
 
 
 @functools.cache
@@ -174,6 +176,8 @@ def library() -> c.CDLL:
     try:
         loaded = c.CDLL(os.environ.get("TORC_LIBRARY") or "libtorc.so.0")
         for name, (result, *parameters) in FUNCTIONS.items():
+            if name in OPTIONAL and not hasattr(loaded, name):
+                continue
             function = getattr(loaded, name)
             function.restype, function.argtypes = result, parameters
     except (OSError, AttributeError) as error:

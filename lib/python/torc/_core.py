@@ -183,7 +183,7 @@ class Core:
         self.raised: list[BaseException] = []
         self.failures: dict[Pending[Any], Error] = {}  # of owed writes
         self.order = Order()
-        self.answered = -math.inf  # when a call on keys last ended before its deadline
+        self.answered = -math.inf  # when a call on keys last ended before its deadline, without being cancelled
         self._attended = time.monotonic()  # when the client last polled or waited
         self.in_callback = False
         self.callbacks = 0  # that have run
@@ -344,6 +344,12 @@ class Core:
             self.order.hold(self, call, lambda: start(call._remaining_ns(), self._on_result, call._context))
         return call
 
+    def cancel(self, call: Pending[Any]) -> None:
+        """Asks libtorc to end the call as early as it can. Before 0.7, it goes on until its timeout."""
+        call._is_cancelled = True
+        if self.handle and call._context in self.calls and hasattr(self.lib, "torc_client_cancel"):
+            self.lib.torc_client_cancel(self.handle, call._context)
+
     def cancel_if_interrupted(self, call: Pending[Any], work: Callable[[], object]) -> None:
         """Runs `work`, which submits the call and may wait for it. A signal handler can raise anywhere in there."""
         try:
@@ -367,7 +373,7 @@ class Core:
         call = self.calls.pop(context, None)
         if call is None:
             return
-        if (now := time.monotonic()) < call._deadline:
+        if (now := time.monotonic()) < call._deadline and not call._is_cancelled:
             self.answered = now
         try:
             call._value = call._decode(address)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A cancelled write takes effect before the later calls on its keys, or never.
 
-A program cancels a write by cancelling its task, or by an exception that ends its wait. libtorc keeps sending that
-write until its timeout, so later calls on its keys are held back here until it has ended.
+A program cancels a write by cancelling its task, or by an exception that ends its wait. libtorc ends that write at
+once if it is certain never to take effect (rule S7), and otherwise keeps sending it until its timeout. Later calls on
+its keys are held back here until it has ended.
 
 If it ends as unknown, a copy may still be on its way, and its keys are *in doubt*. libtorc lets no such copy follow a
 later write (rule S6), but one could follow a read. So a read of such a key first sends a *fence*: a compare-and-set
@@ -30,6 +31,8 @@ DOUBTS_KEPT = 256  # keys
 SWEEP_FENCES = 32  # in flight at a time, for the keys beyond those
 # Refusals of a fence that come from an entry of the log, or that the cancelled write would meet as well.
 FINAL = ("MISMATCH", "FULL", "WRONG_TYPE", "FORBIDDEN", "NO_SERVICE")
+# The outcome of a write with such a status is unknown, but it cannot take effect any more.
+OVER = ("UNKNOWN_SESSION", "TOO_OLD")
 
 
 class Held(NamedTuple):
@@ -86,9 +89,9 @@ class Order:
             if call._is_write or call in self._held:
                 self._refuse(core, call, Refused("the call was cancelled before it was sent", "STOPPED"))
         elif call._is_write and not call._is_cancelled:
-            call._is_cancelled = True
             self.put_first(call)
             self._earlier[call._context] = call  # also if it settles a write that is there already
+            core.cancel(call)
 
     def note_decided(self, write: Pending[Any]) -> None:
         """Call it for a write that the log has answered. No write that had ended before it began can follow."""
@@ -125,9 +128,10 @@ class Order:
                 self._note_end(write)
 
     def _note_end(self, write: Pending[Any]) -> None:
-        is_unknown = not write.done or isinstance(write._error, UnknownOutcome)
+        error = write._error
+        may_follow = not write.done or (isinstance(error, UnknownOutcome) and error.status not in OVER)
         for key in write._keys:
-            if is_unknown and write._is_cancelled:
+            if may_follow and write._is_cancelled:
                 self._in_doubt[key] = time.monotonic()
             self._busy[key] -= 1
             if self._busy[key] <= 0:
@@ -135,7 +139,9 @@ class Order:
         del self._earlier[write._context]
 
     def _refuse(self, core: Core, call: Pending[Any], error: Exception) -> None:
-        self._held.pop(call, None)
+        if held := self._held.pop(call, None):
+            for fence in held.fences.values():
+                core.cancel(fence)
         if core.calls.pop(call._context, None):
             core.fail(call, error)
 

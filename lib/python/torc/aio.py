@@ -35,14 +35,13 @@ class _End(asyncio.Future[None]):
     begun another call on the same key. This future learns of the cancellation at once.
     """
 
-    def __init__(self, call: Pending[Any]) -> None:
+    def __init__(self, driver: _Driver, call: Pending[Any]) -> None:
         super().__init__()
-        self._call = call
+        self._driver, self._call = driver, call
 
     def cancel(self, msg: Any = None) -> bool:
-        core = self._call._core
         was_waiting = super().cancel(msg)
-        core.order.cancel(core, self._call)
+        self._driver.cancel(self._call)
         return was_waiting
 
 
@@ -90,6 +89,12 @@ class _Driver:
             self._timer.cancel()
             self._timer = self._loop.call_soon(self._poll)
 
+    def cancel(self, call: Pending[Any]) -> None:
+        self.core.order.cancel(self.core, call)
+        if not call._is_write:  # nobody can wait for it again, and it has a turn
+            self.core.cancel(call)
+        self.poll_soon()
+
     async def wait(self, is_over: Callable[[], bool], seconds: float) -> None:
         deadline = self._loop.time() + seconds
         self.poll_soon()
@@ -131,7 +136,7 @@ class _Driver:
             pending = submit(begun)
             if pending.done:
                 return pending.wait()
-            end = _End(pending)
+            end = _End(self, pending)
             ending.callback(lambda: None if end.done() else end.set_result(None))
             pending._on_done = ending.pop_all().close
             pending._is_owed, pending._restart = False, None  # its task gets the result, and settling would block
