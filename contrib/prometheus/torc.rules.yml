@@ -76,6 +76,13 @@ groups:
         annotations:
           summary: "partitions have lost acknowledged writes"
           description: "save or discard the copy that has them; see \"Lost writes\" in troubleshooting.md"
+      - alert: TorcTwoLeaders
+        expr: (torc_condition{job="torc",condition="two_leaders"}) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: two nodes lead the cluster, so writes may be lost"
+          description: "stop the one that was set back; see \"An old copy\" in troubleshooting.md"
       - alert: TorcTwoHistories
         expr: max by (cluster) (torc_condition{job="torc",condition="two_histories"} or on (cluster, instance) torc_foreign_nodes{job="torc"}) > 0
         for: 0s

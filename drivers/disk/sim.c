@@ -484,6 +484,52 @@ void disk_sim_wipe(struct torc_disk *disk)
     disk->fresh = true;
 }
 
+struct disk_sim_copy {
+    struct torc_disk disk;
+    struct disk_sim_lock lock;
+    struct torc_disk_stop stop;
+    uint32_t files;
+    struct sim_file file[];
+};
+
+struct disk_sim_copy *disk_sim_save(const struct torc_disk *disk)
+{
+    const struct sim *sim = (const struct sim *)disk;
+    struct disk_sim_copy *copy = malloc(sizeof *copy + sim->files * sizeof *copy->file);
+    if (copy == NULL)
+        abort();
+    *copy = (struct disk_sim_copy){*disk, sim->lock, sim->stop, sim->files};
+    for (uint32_t i = 0; i < sim->files; i++) {
+        copy->file[i] = sim->file[i];
+        copy->file[i].dead = TORC_DISK_OK;
+        copy->file[i].data = sim_map(sim->file[i].bytes);
+        memcpy(copy->file[i].data, sim->file[i].data, sim->file[i].end);
+    }
+    return copy;
+}
+
+void disk_sim_set_back(struct torc_disk *disk, struct disk_sim_copy *copy)
+{
+    struct sim *sim = (struct sim *)disk;
+    disk_sim_wipe(disk);
+    for (uint32_t i = 0; i < copy->files; i++) {
+        sim->file = sim_grow(sim->file, sim->files, &sim->file_capacity, sizeof *sim->file);
+        sim->file[sim->files++] = copy->file[i];
+    }
+    sim->lock = copy->lock;
+    sim->stop = copy->stop;
+    disk->identity = copy->disk.identity;
+    disk->fresh = false;
+    free(copy);
+}
+
+void disk_sim_copy_free(struct disk_sim_copy *copy)
+{
+    for (uint32_t i = 0; copy != NULL && i < copy->files; i++)
+        sim_unmap(copy->file[i].data, copy->file[i].bytes);
+    free(copy);
+}
+
 void disk_sim_fail(struct torc_disk *disk, uint32_t stream, uint32_t what, uint32_t skip,
     enum torc_disk_outcome outcome)
 {

@@ -72,6 +72,13 @@ void disk_sim_crash(struct torc_disk *disk, enum disk_sim_crash crash);
 /* An empty disk with another id takes its place. */
 void disk_sim_wipe(struct torc_disk *disk);
 
+/* A copy of all that has reached the disk, as in a snapshot of the machine. disk_sim_set_back puts
+ * it in the place of what the disk has, and frees it. disk_sim_copy_free takes NULL, too. */
+struct disk_sim_copy;
+struct disk_sim_copy *disk_sim_save(const struct torc_disk *disk);
+void disk_sim_set_back(struct torc_disk *disk, struct disk_sim_copy *copy);
+void disk_sim_copy_free(struct disk_sim_copy *copy);
+
 /* The stream's next `what` (0: any) but `skip` fails, or has no space. */
 void disk_sim_fail(struct torc_disk *disk, uint32_t stream, uint32_t what, uint32_t skip,
     enum torc_disk_outcome outcome);

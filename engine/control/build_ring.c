@@ -14,7 +14,7 @@
 bool build_ring_wanted(const struct membership *m)
 {
     return m->state.claimed && m->state.epoch > m->ring.published &&
-           m->consensus.phase != PHASE_FAILED && levels_may_publish(m);
+           m->consensus.phase != PHASE_FAILED && levels_may_publish(m) && !lone_voter_listens(m);
 }
 
 static uint16_t ring_state_of(const struct state_member *member)

@@ -28,10 +28,11 @@ enum membership_phase {
 
 enum membership_fault {
     FAULT_NONE,
-    FAULT_STORAGE, /* lost, or from another node */
-    FAULT_CONFIG,  /* the cluster differs from this node's configuration: `misfit` */
-    FAULT_RELEASE, /* the log has a command of a later release */
-    FAULT_FENCED,  /* a forced election has left this node out */
+    FAULT_STORAGE,  /* lost, or from another node */
+    FAULT_CONFIG,   /* the cluster differs from this node's configuration: `misfit` */
+    FAULT_RELEASE,  /* the log has a command of a later release */
+    FAULT_FENCED,   /* a forced election has left this node out */
+    FAULT_OUTDATED, /* its storage is an old copy, or has diverged: `misfit` */
 };
 
 struct consensus {
@@ -52,7 +53,7 @@ struct consensus {
     uint64_t inflight;   /* the leader: index of the command that is not applied yet; 0: none */
     uint8_t *image;      /* bytes for a snapshot of the state */
     bool has_state;      /* this node's disk holds state of a cluster */
-    char misfit[256];    /* how the cluster differs from this configuration; "": it does not */
+    char misfit[256];    /* how the cluster differs from this configuration or storage; or "" */
 };
 
 /* When a member reports what its heads use. */
@@ -93,6 +94,9 @@ struct heartbeat {
 
 /* This node stops to take part. The first fault counts. */
 void consensus_fail(struct membership *m, enum membership_fault fault);
+/* The same for a node whose data must not be served any more. Its clients look for another ring. */
+void consensus_fence(struct membership *m, enum membership_fault fault);
+bool consensus_is_fenced(const struct membership *m);
 /* Reads what the storage kept, and lets Raft continue from there. */
 void consensus_restore(struct membership *m);
 /* Joins the group with the restored state as soon as the storage guarantees that it would survive

@@ -52,6 +52,7 @@ static void take_raft(struct membership *m, struct arena *arena)
         .learner_heartbeat_ns = 4 * config->heartbeat_ns,
         .election_min_ns = ELECTION_HEARTBEATS * config->heartbeat_ns,
         .election_max_ns = ELECTION_HEARTBEATS * config->heartbeat_ns * 2,
+        .listen_ns = config->search_ns,
         .learners_max = config->members_max,
         .log_entries = 1024,
         .snapshot_bytes = (uint32_t)state_image_bytes_max(&m->state)};

@@ -65,6 +65,11 @@ bool raft_is_voter(const struct raft *r, uint32_t id)
     return raft_member_role(r, id) == RAFT_VOTER;
 }
 
+bool raft_is_lone_voter(const struct raft *r)
+{
+    return r->voter_count == 1 && r->voters[0]->id == r->config.id && !raft_awaits_generation(r);
+}
+
 /* True if the member was a voter before the changes that may be uncommitted. */
 static bool was_voter(const struct raft *r, uint32_t id)
 {

@@ -8,6 +8,7 @@ bool raft_follow(struct raft *r, uint32_t leader, uint64_t round)
 {
     if (r->role == RAFT_LEADER || (r->leader != 0 && r->leader != leader)) {
         r->counters.drop_unexpected++;
+        r->anomaly = RAFT_ANOMALY_TWO_LEADERS;
         return false;
     }
     raft_become_follower(r, r->term);

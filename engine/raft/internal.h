@@ -90,6 +90,7 @@ struct raft {
     uint64_t commit;
     uint64_t applied;
     uint64_t election_at_ns;
+    uint64_t listens_until_ns; /* see listen_ns */
 
     /* the configuration: the newest in the log, committed or not */
     struct raft_member *members; /* [members_max] by rising id */
@@ -156,6 +157,7 @@ struct raft {
     uint32_t message_count;
     uint64_t proposed;
     bool members_changed;
+    uint8_t anomaly; /* enum raft_anomaly */
 };
 
 static inline bool raft_doubts_leader(const struct raft *r)

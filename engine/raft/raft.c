@@ -126,6 +126,7 @@ static void hand_out(struct raft *r, struct raft_update *update)
     update->message_count = r->message_count;
     update->members_changed = r->members_changed;
     update->proposed = r->proposed;
+    update->anomaly = r->anomaly;
     update->wake_ns = wake_at(r);
 }
 
@@ -149,6 +150,7 @@ static void begin(struct raft *r, uint64_t now_ns, struct raft_update *update)
     r->message_count = 0;
     r->proposed = 0;
     r->members_changed = false;
+    r->anomaly = RAFT_ANOMALY_NONE;
 }
 
 static int dispatch(struct raft *r, const struct raft_event *event)
@@ -245,15 +247,27 @@ static void bootstrap(struct raft *r)
     r->matched = r->commit;
 }
 
+/* No leader is elected without the only voter, so none can replace an entry on its disk. */
+static void listen_first(struct raft *r)
+{
+    raft_commit_to(r, r->log.last);
+    r->matched = r->commit;
+    r->listens_until_ns = r->election_at_ns = r->now_ns + r->config.listen_ns;
+}
+
 void raft_start(struct raft *r, uint64_t now_ns, struct raft_update *update)
 {
+    const bool is_restored = r->term != 0;
     begin(r, now_ns, update);
     if (r->term == 0 && r->log.last == 0 && r->config.initial_count > 0)
         bootstrap(r);
     raft_election_timer(r);
     /* A single voter needs no other votes. */
-    if (r->voter_count == 1 && raft_is_voter(r, r->config.id))
+    if (raft_is_lone_voter(r)) {
         r->election_at_ns = r->now_ns;
+        if (is_restored && r->config.listen_ns != 0)
+            listen_first(r);
+    }
     follow_up(r);
     r->install_index = raft_snapshot_index(r);
     hand_out(r, update);

@@ -24,6 +24,17 @@ static bool is_foreign(const struct raft *r, const struct raft_message *message)
            raft_generation_of(message->term) != raft_generation_of(r->term);
 }
 
+/* True if the message shows a leader that the only voter has not voted for. A configuration in
+ * another log differs by one member at most, so each of its majorities has that voter, too. */
+static bool shows_other_election(const struct raft *r, const struct raft_message *message)
+{
+    if (message->type == RAFT_VOTE)
+        return message->vote.last_term > r->term;
+    const bool has_own_vote = r->role == RAFT_LEADER || r->role == RAFT_CANDIDATE;
+    return (message->type == RAFT_APPEND || message->type == RAFT_PIECE) &&
+           (message->term > r->term || (message->term == r->term && has_own_vote));
+}
+
 void raft_recv(struct raft *r, const struct raft_message *message)
 {
     if (is_foreign(r, message)) {
@@ -39,8 +50,14 @@ void raft_recv(struct raft *r, const struct raft_message *message)
         r->counters.drop_unexpected++;
         return;
     }
+    if (raft_is_lone_voter(r) && shows_other_election(r, message)) {
+        r->counters.drop_unexpected++;
+        r->anomaly = RAFT_ANOMALY_OWN_LOG;
+        return;
+    }
     if (message->type == RAFT_VOTE) {
-        raft_recv_vote(r, message);
+        if (!raft_listens(r))
+            raft_recv_vote(r, message);
         return;
     }
     if (message->term < r->term && message->type != RAFT_VOTE_RESULT) {

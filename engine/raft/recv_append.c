@@ -32,6 +32,14 @@ static bool conflicts(const struct raft *r, uint64_t index, uint64_t term)
     return index <= r->commit && index >= r->log.base && raft_log_term(&r->log, index) != term;
 }
 
+static bool any_conflicts(const struct raft *r, const struct raft_append *append)
+{
+    bool any = conflicts(r, append->previous_index, append->previous_term);
+    for (uint32_t i = 0; i < append->count && !any; i++)
+        any = conflicts(r, append->entries[i].index, append->entries[i].term);
+    return any;
+}
+
 static bool agrees(const struct raft *r, const struct raft_append *append)
 {
     /* Every later leader has all committed entries, which may have left this log. */
@@ -44,10 +52,6 @@ static bool agrees(const struct raft *r, const struct raft_append *append)
 /* Takes one entry. False: the rest of the message cannot be taken. */
 static bool take(struct raft *r, const struct raft_entry *entry)
 {
-    if (conflicts(r, entry->index, entry->term)) {
-        r->counters.drop_conflict++;
-        return false;
-    }
     if (entry->index <= r->commit ||
         (entry->index <= r->log.last && raft_log_term(&r->log, entry->index) == entry->term))
         return true;
@@ -70,13 +74,15 @@ static bool take(struct raft *r, const struct raft_entry *entry)
 void raft_recv_append(struct raft *r, const struct raft_message *message)
 {
     const struct raft_append *append = &message->append;
+    /* The sender may be an old copy. A member that followed it would vote for no other leader. */
+    if (any_conflicts(r, append)) {
+        r->counters.drop_conflict++;
+        r->anomaly = RAFT_ANOMALY_CONFLICT;
+        return;
+    }
     /* "If AppendEntries RPC received from new leader: convert to follower" */
     if (!raft_follow(r, message->peer, append->round))
         return;
-    if (conflicts(r, append->previous_index, append->previous_term)) {
-        r->counters.drop_conflict++;
-        return;
-    }
     /* "Reply false if log doesn't contain an entry at prevLogIndex whose term matches
      * prevLogTerm" */
     if (!agrees(r, append)) {

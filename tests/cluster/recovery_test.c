@@ -322,6 +322,39 @@ static void numbers_that_the_lost_side_used_do_not_come_again(void **state)
     end(&scene);
 }
 
+/* Rule 15d. The winner is the only voter, and the others go on with it as their member. */
+static void the_winner_restarts_beside_the_nodes_that_it_has_left_out(void **state)
+{
+    struct scene scene = begin((struct world_config){
+        .nodes = 3, .search_ns = 50 * MS, .class.durability = RING_DURABILITY_DISK});
+    (void)state;
+    cut_off(&scene, 1);
+    world_run(scene.world, 200 * MS);
+    (void)recover(&scene, 1);
+    world_kill(scene.world, 1);
+    world_heal(scene.world);
+    world_start(scene.world, 1);
+    world_run(scene.world, 2 * S);
+    assert_int_equal(node_state(world_node(scene.world, 1)), TORC_NODE_SERVING);
+    end(&scene);
+}
+
+/* Rule 15e. One follower gets an append of the other, in the term of their leader. */
+static void two_leaders_in_one_term_are_critical(void **state)
+{
+    struct scene scene = on_disk(3);
+    (void)state;
+    const unsigned leader = world_leader(scene.world), id = leader % 3 + 1;
+    struct membership *m = control_of(&scene, id);
+    const struct raft_message append = {.peer = control_of(&scene, id % 3 + 1)->consensus.id,
+        .type = RAFT_APPEND,
+        .term = raft_term(m->consensus.raft)};
+    (void)consensus_event(m, &(struct raft_event){.kind = RAFT_EVENT_RECEIVE, .message = &append});
+    ASSERT_CONDITION(scene.world, HEALTH_CLUSTER, two_leaders);
+    assert_int_equal(consensus_leader_id(m), leader);
+    end(&scene);
+}
+
 static void nodes_that_return_with_their_disks_stop_serving(void **state)
 {
     struct scene scene = on_disk(3);
@@ -560,6 +593,8 @@ TEST_GROUP(recovery)
         cmocka_unit_test(every_survivor_must_vote),
         cmocka_unit_test(a_command_for_an_earlier_report_is_refused),
         cmocka_unit_test(numbers_that_the_lost_side_used_do_not_come_again),
+        cmocka_unit_test(the_winner_restarts_beside_the_nodes_that_it_has_left_out),
+        cmocka_unit_test(two_leaders_in_one_term_are_critical),
         cmocka_unit_test(nodes_that_return_with_their_disks_stop_serving),
         cmocka_unit_test(an_old_answer_does_not_bring_a_lost_member_up),
         cmocka_unit_test(an_old_answer_does_not_bring_a_new_member_up),

@@ -116,3 +116,30 @@ void member_disk_wipe(struct disk *disk)
     disk->term = disk->last = 0;
     disk->vote = 0;
 }
+
+static void *duplicate(const void *data, size_t bytes)
+{
+    if (data == NULL)
+        return NULL;
+    void *copy = malloc(bytes);
+    assert_non_null(copy);
+    return memcpy(copy, data, bytes);
+}
+
+struct disk *member_disk_copy(const struct disk *disk)
+{
+    struct disk *copy = duplicate(disk, sizeof *disk);
+    for (uint32_t i = 0; i < DISK_ENTRIES; i++)
+        copy->entry[i] = duplicate(disk->entry[i], sizeof *disk->entry[i]);
+    copy->snapshot = duplicate(disk->snapshot, disk->image.bytes);
+    copy->batches = 0;
+    copy->token = 0;
+    return copy;
+}
+
+void member_disk_set_back(struct disk *disk, struct disk *copy)
+{
+    member_disk_wipe(disk);
+    *disk = *copy;
+    free(copy);
+}

@@ -52,5 +52,8 @@ int member_disk_restore(void *context, struct raft *raft);
 /* What was not synced is gone. */
 void member_disk_crash(struct disk *disk);
 void member_disk_wipe(struct disk *disk);
+/* Copies what is synced. member_disk_set_back puts that back on the same disk, and frees it. */
+struct disk *member_disk_copy(const struct disk *disk);
+void member_disk_set_back(struct disk *disk, struct disk *copy);
 
 #endif

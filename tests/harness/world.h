@@ -70,6 +70,7 @@ struct world_config {
     uint64_t heartbeat_ns; /* 0: the default, and so on */
     uint64_t lease_ns;
     uint64_t data_away_ns;
+    uint64_t search_ns;  /* as in struct membership_config; see world_search_ns */
     uint64_t max_lag_ns; /* 0: absent; or WORLD_MAX_LAG_AUTO */
     uint8_t lag_copies;  /* 0: absent */
     uint64_t
@@ -110,6 +111,7 @@ struct world_config {
     unsigned witness;         /* id of the node that is one; 0: none */
 };
 
+struct disk_sim_copy;
 struct net_sim;
 struct state;
 struct world;
@@ -118,6 +120,9 @@ struct world;
 struct world_config world_shipped(void);
 /* The same as a pair with a witness, as in docs/operating/pairs.md. */
 struct world_config world_shipped_pair(void);
+
+/* The search_ns of torcd, for a lease of that length. It is shorter with a world's short timers. */
+uint64_t world_search_ns(uint64_t lease_ns);
 
 struct world *world_create(const struct world_config *config);
 void world_destroy(struct world *world);
@@ -181,8 +186,14 @@ uint16_t world_level_max(const struct world *world, unsigned id);
 
 /* The disk of a node that is down is another, and empty. */
 void world_wipe(struct world *world, unsigned id);
+/* Copies the disk of a node, as a snapshot of its machine does: what was not synced is left out.
+ * world_set_back gives the copy to the node, which must be down, and frees it. */
+struct disk_sim_copy *world_save(struct world *world, unsigned id);
+void world_set_back(struct world *world, unsigned id, struct disk_sim_copy *copy);
 /* From its next start on, the node has `cluster.form: never`. */
 void world_never_forms(struct world *world, unsigned id);
+/* Likewise, its file records the cluster that its disk has. */
+void world_record(struct world *world, unsigned id);
 /* Whatever it is asked for next fails, or finds no space: `full`. */
 void world_disk_fails(struct world *world, unsigned id, bool full);
 /* It holds so many bytes, and its node is told what is left. */

@@ -44,6 +44,7 @@ void world_live_add(struct world *world, unsigned id)
     node->config.membership.lag_copies = world->config.lag_copies;
     node->config.membership.lease_ns = world->config.lease_ns;
     node->config.membership.data_away_ns = world->config.data_away_ns;
+    node->config.membership.search_ns = world->config.search_ns;
     node->config.membership.voter_away_ns = world->config.voter_away_ns;
     node->config.membership.compare_ns = world->config.compare_ns;
     node->config.membership.restart_wait_ns = world->config.restart_wait_ns;
@@ -209,9 +210,33 @@ void world_wipe(struct world *world, unsigned id)
     world->node[id].config.disk.identity = world->node[id].disk->identity;
 }
 
+struct disk_sim_copy *world_save(struct world *world, unsigned id)
+{
+    return disk_sim_save(world->node[id].disk);
+}
+
+void world_set_back(struct world *world, unsigned id, struct disk_sim_copy *copy)
+{
+    if (world->node[id].node != NULL)
+        abort();
+    disk_sim_set_back(world->node[id].disk, copy);
+    world->node[id].config.disk.identity = world->node[id].disk->identity;
+}
+
 void world_never_forms(struct world *world, unsigned id)
 {
     world->node[id].config.membership.never_forms = true;
+}
+
+void world_record(struct world *world, unsigned id)
+{
+    world->node[id].config.membership.is_recorded = true;
+}
+
+uint64_t world_search_ns(uint64_t lease_ns)
+{
+    const uint64_t longest_ns = 1200000000;
+    return lease_ns < longest_ns ? lease_ns : longest_ns;
 }
 
 void world_disk_fails(struct world *world, unsigned id, bool full)

@@ -9,6 +9,7 @@
 #include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "engine/replication/chain.h"
+#include "tests/sim/checks/old_copy.h"
 #include "tests/sim/checks/outage.h"
 #include "tests/sim/checks/rollout.h"
 #include "tests/sim/operators/divides.h"
@@ -414,5 +415,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run_small("health", outage_run, seed, &run.result, options->trace);
     if (run.result.passed && !options->no_checks)
         run_small("rollout", rollout_run, seed, &run.result, options->trace);
+    if (run.result.passed && !options->no_checks)
+        run_small("old copy", old_copy_run, seed, &run.result, options->trace);
     return run.result;
 }

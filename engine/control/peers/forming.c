@@ -16,9 +16,6 @@
  */
 #include "engine/control/peers/peers.h"
 
-/* A member that suspects nothing sends a PRESENT only every PRESENT_LATER intervals. */
-#define ADDRESSED_INTERVALS (UINT64_C(4) * PRESENT_LATER)
-
 static bool may_form(const struct membership *m)
 {
     for (uint16_t i = 0; i < m->peers.voters; i++)

@@ -156,6 +156,17 @@ static bool is_undecided(const struct membership *m, const struct peer_history *
            !supersedes(m, history) && !m->leader.leading;
 }
 
+enum kinship history_kinship(const struct membership *m, const struct peer_history *history)
+{
+    const uint32_t own = history_generation(m), its = history->generation;
+    if (!history->is_given)
+        return KINSHIP_UNTOLD;
+    if (its == own)
+        return history->lacks_disk ? KINSHIP_NONE : KINSHIP_SAME;
+    const bool is_forced = raft_recoveries_of(own) + raft_recoveries_of(its) != 0;
+    return is_forced && wire_lineage(its) == wire_lineage(own) ? KINSHIP_FORCED : KINSHIP_NONE;
+}
+
 bool history_differs(const struct membership *m, const struct peer_history *history)
 {
     return has_history(m) && history->is_given && history->generation != history_generation(m) &&
@@ -179,10 +190,8 @@ bool history_refuse(struct membership *m, struct peer *peer)
 {
     if (peer->incarnation == 0 || !history_is_foreign(m, peer))
         return false;
-    if (supersedes(m, &peer->history)) {
-        consensus_fail(m, FAULT_FENCED);
-        __atomic_store_n(&m->control->shared->fenced, 1, __ATOMIC_RELAXED);
-    }
+    if (supersedes(m, &peer->history))
+        consensus_fence(m, FAULT_FENCED);
     /* A peer that has been silent may not run at all. Its next answer would show that it does. */
     if (peer_is_heard(m, peer))
         peer->foreign_ns = membership_now(m);

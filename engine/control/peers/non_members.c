@@ -105,8 +105,11 @@ void non_member_receive(struct membership *m, const struct wire_view *view, stru
     if (view->header.sender == 0 || view->header.sender == own_id(m))
         return;
     const struct peer_history history = history_of(present, view->header.sender);
-    const bool is_foreign =
-        (present->flags & WIRE_PRESENT_STATE) != 0 && history_differs(m, &history);
+    const bool has_state = (present->flags & WIRE_PRESENT_STATE) != 0;
+    const bool is_foreign = has_state && history_differs(m, &history);
+    /* An old copy must not tell the members of the real cluster that they were removed. */
+    if (has_state && history_kinship(m, &history) == KINSHIP_SAME)
+        knows &= !lone_voter_never_knew(m, view->header.sender) && !consensus_is_fenced(m);
     enum peer_fault fault = PEER_FINE;
     if (present->cluster != m->control->cluster)
         fault = PEER_OTHER_CLUSTER;

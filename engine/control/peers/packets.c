@@ -103,6 +103,7 @@ static bool fenced(struct membership *m, const struct wire_packet *header, struc
     if (peer == NULL) {
         m->counters.drop_stranger++;
         m->peers.search.is_addressed = true;
+        lone_voter_addressed(m);
         return true;
     }
     bool own = header->receiver_incarnation == m->control->config.incarnation;

@@ -9,7 +9,9 @@
 
 /* ---- presence.c ---- */
 
-#define PRESENT_LATER 50u /* intervals between questions to a member that is proven */
+#define PRESENT_LATER       50u /* intervals between questions to a member that is proven */
+/* A node that gets packets for members from an unknown node waits so long for its PRESENT. */
+#define ADDRESSED_INTERVALS (UINT64_C(4) * PRESENT_LATER)
 
 /* The peer with that member id; NULL: none. */
 struct peer *peer_find(struct membership *m, uint32_t id);
@@ -26,6 +28,11 @@ struct peer *peer_add(
 void peers_update(struct membership *m);
 /* Sends the peer a request now. */
 void presence_ask(struct membership *m, struct peer *peer);
+/* Sends a request to the sender of a PRESENT, which is no peer. An answer to that comes from a
+ * process that has run since this one began. Returns true if the PRESENT was answered instead. */
+bool presence_challenge(struct membership *m, const struct wire_view *view, struct torc_addr from);
+bool presence_answers_challenge(
+    const struct membership *m, uint32_t id, const struct wire_present *present);
 /* Handles a PRESENT: a request, or an answer. */
 void presence_receive(struct membership *m, const struct wire_view *view, struct torc_addr from);
 /* Returns how long the answer to a request may take. A round trip may be two heartbeats long. */
@@ -50,6 +57,38 @@ uint64_t forming_step(struct membership *m);
 bool forming_needs_no_other(const struct membership *m);
 /* On the leader of a new cluster: true if absent members have had their time (form_wait). */
 bool forming_wait_is_over(const struct membership *m);
+
+/* ---- lone_voter.c ---- */
+
+/* True if this node takes part in Raft, as the only voter of its own state. */
+bool is_lone_voter(const struct membership *m);
+/* Call when Raft has started with a restored log. */
+void lone_voter_started(struct membership *m);
+/* True while this node is its own only voter, and listens before it serves. */
+bool lone_voter_listens(const struct membership *m);
+/* Call for each member of each state that this node applies. */
+void lone_voter_note_member(struct membership *m, uint32_t id);
+/* True if this node is its own only voter, and is sure that its state never had that member. */
+bool lone_voter_never_knew(const struct membership *m, uint32_t id);
+/* A node that is no peer has sent a packet that only members get. A lone voter listens longer. */
+void lone_voter_addressed(struct membership *m);
+/* Such a node has sent a PRESENT. A lone voter challenges it. True if the PRESENT was answered. */
+bool lone_voter_meet(struct membership *m, const struct wire_view *view, struct torc_addr from);
+/* Stops a lone voter if this answer to its own request shows that its state is an old copy. */
+void lone_voter_judge(struct membership *m, uint32_t id, const struct wire_present *answer);
+/* Stops it, since the node with that id has shown this. */
+void lone_voter_stop(struct membership *m, uint32_t witness);
+
+/* ---- divergence.c ---- */
+
+/* Call when the peer has answered a PRESENT, and when Raft has dropped a message as impossible. */
+void divergence_note_answer(struct membership *m, struct peer *peer);
+void divergence_note_anomaly(struct membership *m, uint32_t raft_id, enum raft_anomaly anomaly);
+/* Call before a command is applied. True if it shows that this node's state has diverged, and the
+ * node has stopped. */
+bool divergence_stops_at(struct membership *m, const void *command);
+/* The id of a member that was lately found to lead beside another one; 0: none. */
+uint32_t divergence_rival(const struct membership *m);
 
 /* ---- reach.c ---- */
 
@@ -83,6 +122,14 @@ void history_tell(
     const struct membership *m, const struct wire_present *answered, struct wire_present *present);
 /* What a PRESENT from the node with that id says. */
 struct peer_history history_of(const struct wire_present *present, uint32_t sender);
+/* How the history of a node with state is related to this node's. */
+enum kinship {
+    KINSHIP_SAME,
+    KINSHIP_FORCED, /* a forced election lies between them, so rule R8 decides */
+    KINSHIP_NONE,
+    KINSHIP_UNTOLD, /* release 0.1 does not name its history */
+};
+enum kinship history_kinship(const struct membership *m, const struct peer_history *history);
 /* True if a node with state and this node both name their generations, and these differ. */
 bool history_differs(const struct membership *m, const struct peer_history *history);
 /* True if the state of a proven peer belongs to another history than this node's. */

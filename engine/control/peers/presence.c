@@ -94,7 +94,10 @@ void peers_update(struct membership *m)
     for (uint16_t i = 0; i < state->slots; i++) {
         const struct state_member *member = &state->member[i];
         address_book_add(member->address, &member->ipv6);
-        if (member->state != STATE_FREE && member->id != own_id(m))
+        if (member->state == STATE_FREE)
+            continue;
+        lone_voter_note_member(m, member->id);
+        if (member->id != own_id(m))
             (void)peer_add(m, member->id, member->address, member->name);
     }
     for (uint16_t i = 0; i < m->peers.count && state->claimed; i++)
@@ -211,6 +214,41 @@ void presence_refuse(struct membership *m, const struct wire_view *view, struct 
         refuse_older(m, present->nonce, from);
     else
         (void)present_send(m, &non_member, from, false, present);
+}
+
+/* Answers a request with the demand to repeat it with its sender's address. False: it is none. */
+static bool ask_for_address(
+    struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    const struct peer sender = {
+        .incarnation = view->header.sender_incarnation, .lacks_address = true};
+    return (present->flags & WIRE_PRESENT_ASKS) != 0 &&
+           present_send(m, &sender, from, false, present);
+}
+
+/*
+ * It goes to the address that the PRESENT names, since a signature does not cover the source. It
+ * names no epoch, or a removed node would conclude that it was added again. Its nonce is that of no
+ * peer, since theirs count from 1.
+ */
+bool presence_challenge(struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    const struct wire_address *named = wire_present_address(present);
+    const struct peer non_member = {
+        .id = view->header.sender, .fault = PEER_NO_MEMBER, .reads_address = true};
+    if (named == NULL)
+        return present->level >= LEVEL_ADDRESSES && ask_for_address(m, view, from);
+    address_book_add(address_of_sender(present, from), &named->ipv6);
+    (void)present_send(m, &non_member, address_of_sender(present, from), true, NULL);
+    return false;
+}
+
+bool presence_answers_challenge(
+    const struct membership *m, uint32_t id, const struct wire_present *present)
+{
+    return present->echo == nonce_of(m, &(struct peer){.id = id});
 }
 
 /* Peers take turns. If all asked all, a large cluster that restarts would be flooded. */
@@ -365,6 +403,7 @@ static void prove(
     peer->is_suspect = false;
     peer->incarnation = view->header.sender_incarnation;
     peer->disk = present->disk;
+    peer->leader = present->leader;
     peer->history = history_of(present, peer->id);
     peer->totals = usage_totals_read(present);
     peer->workers = present->workers;
@@ -382,6 +421,7 @@ static void prove(
     memcpy(peer->service, present->service, sizeof peer->service);
     peer->heard_ns = peer->answered_ns = membership_now(m);
     reach_note_present(m, peer);
+    divergence_note_answer(m, peer);
     if (present->leader == peer->id)
         m->consensus.hint = peer->id;
     m->counters.present_proven++;
@@ -398,6 +438,8 @@ static void present_fine(
         prove(m, peer, view, from);
     else if (!same && !m->consensus.has_state)
         peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
+    if (answer)
+        lone_voter_judge(m, peer->id, present);
     /* A short PRESENT says nothing about its sender's file, so what was known of that stays. */
     const struct wire_address *named = wire_present_address(present);
     if (named != NULL && peer->incarnation == view->header.sender_incarnation)
@@ -438,7 +480,8 @@ static bool shows_cluster(const struct membership *m, const struct wire_present 
  * Adds an unknown sender as a peer while this node has no leader or no lease. The sender may have
  * become a member, and the leader, while this node was away. The lease counts, too, since a learner
  * never forgets its last leader. peers_update drops the peer if it is no member.
- * A node that has not begun Raft adds only senders with state, whose member it may be (rule 15a).
+ * A lone voter cannot have missed a member. A node that has not begun Raft adds only senders with
+ * state, whose member it may be (rule 15a).
  */
 static struct peer *newcomer(
     struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -447,6 +490,7 @@ static struct peer *newcomer(
     bool away =
         m->consensus.raft != NULL && (raft_leader(m->consensus.raft) == 0 ||
                                          m->heartbeat.lease.until_ns <= m->heartbeat.lease.now_ns);
+    away &= !is_lone_voter(m);
     away |= history_is_superseded(m, present); /* this node's side may have removed the sender */
     away |= shows_cluster(m, present);
     if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
@@ -469,10 +513,7 @@ static bool awaits_address(
     if (wire_present_address(present) != NULL || present->level < LEVEL_ADDRESSES ||
         level_own(m) < LEVEL_ADDRESSES)
         return address_is_unresolved(m, peer);
-    const struct peer sender = {
-        .incarnation = view->header.sender_incarnation, .lacks_address = true};
-    if ((present->flags & WIRE_PRESENT_ASKS) != 0)
-        (void)present_send(m, &sender, from, false, present);
+    (void)ask_for_address(m, view, from);
     peer->reads_address |= answers(m, peer, present);
     return true;
 }
@@ -502,7 +543,8 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         return;
     }
     if (peer == NULL) {
-        non_member_receive(m, view, from);
+        if (!lone_voter_meet(m, view, from))
+            non_member_receive(m, view, from);
         return;
     }
     if (peer->incarnation == 0 && shows_cluster(m, present))

@@ -111,6 +111,7 @@ struct peer {
     uint64_t answered_ns;     /* its last answer to a PRESENT, or to this leader's Raft */
     uint64_t epoch;           /* of the ring that it has adopted, by its heartbeats */
     uint64_t foreign_ns;      /* when it was last found to have another history; 0: it has none */
+    uint64_t rival_ns;        /* since when it says that it leads, although this node does; or 0 */
     struct reach_answers questions; /* its answers to this voter's long questions */
     struct reach_answers presents;  /* and to PRESENT, which is short */
     struct peer_kept kept;
@@ -120,6 +121,7 @@ struct peer {
     /* From its last answer. */
     uint64_t incarnation; /* 0: none is proven yet */
     uint64_t disk;
+    uint32_t leader; /* the id of the node that it follows; 0: none */
     struct peer_history history;
     struct usage_totals totals;
     uint16_t workers;
@@ -160,6 +162,24 @@ struct cluster_search {
     bool is_addressed; /* an unknown node has sent a packet that only members get */
 };
 
+#define KNOWN_IDS        1024u
+#define CHALLENGE_TIMERS 8u
+
+/* What tells a node that is its own only voter from an old copy of one (lone_voter.c). */
+struct lone_voter {
+    uint64_t since_ns;              /* when Raft started with the restored log */
+    uint64_t known[KNOWN_IDS / 64]; /* a bit, by id, for each member that the state has had */
+    bool has_gap;                   /* a snapshot has hidden earlier members from that set */
+    bool has_moved; /* the restored state had another address for this node than its file */
+    uint64_t challenge_at_ns[CHALLENGE_TIMERS]; /* by id: when the next one may be sent */
+};
+
+/* The last member that was found to lead beside another one (divergence.c). */
+struct rival {
+    uint32_t id;
+    uint64_t seen_ns;
+};
+
 #define PEER_INDEX 1024u
 
 struct peers {
@@ -172,6 +192,8 @@ struct peers {
     bool asks_all;   /* for a forced election, even if a leader is known */
     struct reach reach;
     struct cluster_search search;
+    struct lone_voter lone;
+    struct rival rival;
 };
 
 /* A node that is no member, or has the id of another one. */

@@ -59,6 +59,8 @@ enum condition_source {
         "see the other conditions, and refused_* and busy_* in torc stats")                        \
     X(lost_writes, CRITICAL, CLUSTER, 0, 0, "partitions have lost acknowledged writes",            \
         "save or discard the copy that has them; see \"Lost writes\" in troubleshooting.md")       \
+    X(two_leaders, CRITICAL, NODE, 0, 0, "two nodes lead the cluster, so writes may be lost",      \
+        "stop the one that was set back; see \"An old copy\" in troubleshooting.md")               \
     X(two_histories, WARNING, FIGURES, URGENT, 0,                                                  \
         "some nodes have the data of another cluster of this name, and are kept apart",            \
         "is a volume not mounted? See \"Two histories\" in troubleshooting.md")                    \

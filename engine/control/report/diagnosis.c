@@ -234,7 +234,7 @@ static bool report_leaderless(struct membership *m)
 {
     char buffer[HEALTH_FACT_BYTES];
     struct text text;
-    const bool is_led = m->leader.leading || consensus_leader(m) != NULL;
+    const bool is_led = m->leader.leading || consensus_leader(m) != NULL || lone_voter_listens(m);
     note_since(m, &m->consensus.leaderless_ns, !is_led);
     if (is_led || (m->consensus.raft == NULL && refusal_current(m) != NULL))
         return false; /* the refusal is the reason */
@@ -401,6 +401,19 @@ static void report_non_members(struct membership *m)
     }
 }
 
+/* Rule 15e. */
+static void report_rival(struct membership *m)
+{
+    const uint32_t id = divergence_rival(m);
+    const struct condition *condition = CONDITION(two_leaders);
+    char buffer[HEALTH_FACT_BYTES];
+    if (id == 0)
+        return;
+    text_print(buffer, sizeof buffer, "%s; one is member %u: %s", condition->message, id,
+        condition->remedy);
+    health_report(&m->control->facts, condition, buffer);
+}
+
 /* Rule 10c. Names the first partition, and counts all. */
 static void report_lost_writes(struct membership *m)
 {
@@ -448,8 +461,8 @@ void diagnosis_update(struct membership *m)
     if (refusal != NULL)
         report_about(m, refusal->by, peer_find(m, refusal->by)->name, refusal_text(refusal->why),
             CONDITION(node_refused));
-    const bool others = m->consensus.fault != FAULT_FENCED &&
-                        report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
+    const bool others =
+        !consensus_is_fenced(m) && report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_lost_writes(m);
     if (losses_are_recent(m))
         health_note(facts, CONDITION(data_given_up));
@@ -461,7 +474,9 @@ void diagnosis_update(struct membership *m)
     if (m->control->now_ns < m->control->clients_refused_until_ns)
         health_report(facts, CONDITION(clients_refused), NULL);
     report_isolated(m);
-    report_non_members(m);
+    if (m->consensus.fault != FAULT_OUTDATED) /* it would call the real cluster the stranger */
+        report_non_members(m);
+    report_rival(m);
     digests_name(m);
     settings_diagnose(m);
     policy_diagnose(m);

@@ -196,7 +196,7 @@ static struct info_source info_source(
             recovery_asked(m);
         return info_text(m, &m->recovery.info, recovery_text_write, info->offset);
     }
-    if (info->kind == WIRE_INFO_RING && m->consensus.fault == FAULT_FENCED)
+    if (info->kind == WIRE_INFO_RING && consensus_is_fenced(m))
         return (struct info_source){.bytes = (const uint8_t *)""};
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);

@@ -538,7 +538,7 @@ static void status_lines(struct membership *m, struct text *text)
         status_counters(m, text);
         return;
     }
-    if (m->consensus.fault == FAULT_FENCED) {
+    if (consensus_is_fenced(m)) {
         text_add(text, "cluster.leader 0\nnode.fenced yes\n");
         status_counters(m, text);
         return;

@@ -516,6 +516,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     weather_draw_storms(&plan);
     if (is_varied && plan.world.restart_wait_ns == 0) /* the seed has drawn no wait */
         plan.world.restart_wait_ns = WORLD_NO_RESTART_WAIT;
+    plan.world.search_ns = world_search_ns(plan_lease_ns(&plan));
     return plan;
 }
 

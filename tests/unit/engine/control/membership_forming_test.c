@@ -111,6 +111,23 @@ static void first_voters_form_a_cluster_once_nobody_has_state(void **unused)
     }
 }
 
+/* Node 1 has waited for node 2, which then loses its state too. Node 3 comes only after that. */
+static void a_node_that_has_waited_searches_again_before_it_forms(void **unused)
+{
+    (void)unused;
+    struct sim *sim = grown(1);
+    sim_kill(sim, 2);
+    replace_disk(sim, 0, 0);
+    sim_run(sim, 2 * FORM_WAIT);
+    replace_disk(sim, 1, 0);
+    (void)SIM_UNTIL(sim, !peer_find(sim->node[0].control->membership, 2)->state, FORM_WAIT);
+    sim_run(sim, SEARCH / 4);
+    sim_start(sim, 2);
+    sim_run(sim, 2 * FORM_WAIT);
+    assert_false(first(sim)->consensus.has_state);
+    sim_end(sim);
+}
+
 /* Node 1 has an old proof of node 3, whose disk was replaced again behind a cut link. */
 static void first_voters_do_not_begin_with_a_disk_that_is_gone(void **unused)
 {
@@ -186,6 +203,7 @@ TEST_GROUP(membership_forming)
         cmocka_unit_test(a_node_that_only_hears_its_cluster_forms_no_other),
         cmocka_unit_test(the_voter_of_a_pair_waits_while_the_other_has_state),
         cmocka_unit_test(first_voters_form_a_cluster_once_nobody_has_state),
+        cmocka_unit_test(a_node_that_has_waited_searches_again_before_it_forms),
         cmocka_unit_test(first_voters_do_not_begin_with_a_disk_that_is_gone),
         cmocka_unit_test(an_absent_member_costs_form_wait_once),
         cmocka_unit_test(voters_with_unequal_searches_form_one_cluster),
