@@ -1,16 +1,14 @@
 # The node of this machine: http://127.0.0.1:7400/ and "torc status" show how it is. To let other
 # machines use it, or to make it one of three, see "torc help server".
-# man torc.yaml describes every key.
+# man torc.yaml describes every key, and the safe values that "defaults" gives to those left out.
 node: 1
+defaults: 0.7
 data_dir: /var/lib/torc
 http: 127.0.0.1:7400
 cluster:
   name: torc
   partitions: auto
   replicas: 3             # as soon as there are three nodes
-  min_members: 2          # a write is answered only when two nodes have it,
-  start_alone: true       # from the time when there are two
-  max_lag: auto           # with three, writes go on without one that lags for 10 ms
   durability: disk        # a write is answered once it is on the disk
   members:
     - {id: 1, name: n1, address: 127.0.0.1}

@@ -8,6 +8,9 @@
 # A file may have up to 1 MiB, 32 levels of nesting, 256 YAML anchors and 16,384 references to them.
 
 node: 1                       # Required. The id of this node's entry in cluster.members.
+defaults: 0.7                 # Gives the keys that are left out the safe values of that release, instead of the bare defaults
+                              # below: replicas 3, min_members 2, start_alone true, max_lag auto, durability disk and form never
+                              # (docs/operating/install.md). Needs release 0.7.0. Default: the bare defaults apply.
 data_dir: /var/lib/torc       # The directory for this node's votes and, with durability: disk, its data. No other node may use
                               # it. Set it with durability: memory too, or the cluster stops when most voters restart at once.
                               # Default: none.
@@ -78,8 +81,8 @@ cluster:                      # Give all nodes the same settings here. Those tha
   data_away: 3s               # Default. If data packets do not reach a member for this long, or its disk hangs, it is isolated:
                               # its partitions move to other nodes.
   form: auto                  # Default. Nodes with an empty data_dir form a new cluster, unless they find theirs.
-                              # Set "never" once the cluster exists, so that they cannot form a second
-                              # one while they are cut off.
+                              # With "never", only `torc server form` lets them, so they cannot form a
+                              # second one while they are cut off.
   form_wait: 5s               # Default. How long a new cluster waits for all its members before it starts with fewer.
                               # It always waits for the first entries of members, which become its voters.
   transaction_time: 5m        # Default. A locking transaction is aborted if it has not committed after this long.

@@ -10,6 +10,7 @@
 
 #include "drivers/config/config_advice.h"
 #include "drivers/config/config_internal.h"
+#include "drivers/config/config_record.h"
 #include "drivers/config/config_syntax.h"
 #include "engine/control/control.h"
 
@@ -33,6 +34,8 @@ int host_config_parse(
     int result = config_read(&report, config);
     if (result == 0)
         result = config_check(config, &report);
+    if (result == 0)
+        result = config_record_read(name, text, bytes, &config->record, error);
     if (result == 0)
         config_find_advice(config, &report);
     yaml_document_delete(&document);

@@ -35,6 +35,17 @@ enum host_idle { HOST_IDLE_ADAPTIVE = 1, HOST_IDLE_POLL = 2 };
 enum host_disk_driver { HOST_DISK_AUTO = 1, HOST_DISK_URING = 2, HOST_DISK_POSIX = 3 };
 enum host_membership { HOST_MEMBERSHIP_STATIC = 1, HOST_MEMBERSHIP_LIVE = 2 };
 
+/* The values of the key `defaults` (config_defaults.c), and the one that new files get. */
+enum host_defaults { HOST_DEFAULTS_BARE = 0, HOST_DEFAULTS_0_7 = 1 };
+#define HOST_DEFAULTS_NEWEST "0.7"
+
+/* The cluster that `torc server` has recorded in the file (config_record.h). */
+struct host_record {
+    uint32_t line; /* 0: the file has no record */
+    uint32_t generation;
+    uint64_t epoch;
+};
+
 /* Paths of shared objects. */
 struct host_paths {
     uint32_t count;
@@ -103,6 +114,7 @@ struct host_dpdk {
 
 struct host_config {
     uint64_t node;                /* id of this node */
+    uint64_t defaults;            /* enum host_defaults */
     uint64_t idle;                /* enum host_idle */
     char cores[HOST_CORES_BYTES]; /* the workers' processors, as "2-5,8"; "": torc chooses */
     struct host_cluster cluster;
@@ -134,6 +146,7 @@ struct host_config {
     uint32_t self;                /* index of this node in member */
     struct node_declared *bucket; /* [buckets]; freed by host_config_free */
     uint32_t buckets;
+    struct host_record record;
 
     /* Derived. */
     enum endpoint_family family; /* of all members; EITHER until this node's name resolves */

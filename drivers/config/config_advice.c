@@ -40,21 +40,26 @@ const struct config_advice config_advice[CONFIG_ADVICE_ROWS] = {
     {.name = "durability",
         .key = "cluster.durability",
         .consequence = "data is only in memory, and a restart of all nodes loses it",
-        .remedy = "write durability: disk, or durability: memory to accept that"},
+        .remedy = "write durability: disk, or durability: memory to accept that",
+        .other_key = "defaults"},
     {.name = "min_members",
         .key = "cluster.min_members",
         .consequence = "a write may be acknowledged with a single copy",
         .remedy = "write min_members: 2, or min_members: 1 if the last replica is to write alone",
+        .other_key = "defaults",
         .matters = is_replicated},
     {.name = "max_lag",
         .key = "cluster.max_lag",
         .consequence = "writes wait for a slow node, and for a whole lease after a crash",
         .remedy = "write max_lag: auto, or max_lag: off to accept that",
+        .other_key = "defaults",
         .matters = can_spare_a_replica},
     {.name = "form",
         .key = "cluster.form",
         .consequence = "nodes that start with an empty data_dir may form a second cluster",
-        .remedy = "write form: never once the cluster exists, and form: auto until then",
+        .remedy = "write form: never once the cluster exists, or defaults: " HOST_DEFAULTS_NEWEST
+                  " for a new cluster",
+        .other_key = "defaults",
         .matters = may_form_twice},
     {.name = "memory_default",
         .key = "memory.total",
@@ -69,7 +74,7 @@ void config_find_advice(struct host_config *config, const struct config_report *
     for (unsigned i = 0; i < CONFIG_ADVICE_ROWS; i++) {
         const struct config_advice *row = &config_advice[i];
         const bool is_stated = config_states(report, row->key) ||
-                               (row->other_key != NULL && config_states(report, row->other_key));
+                               (row->other_key != NULL && config_has_value(report, row->other_key));
         if (!is_stated && (row->matters == NULL || row->matters(config)))
             config->advice |= 1u << i;
     }

@@ -301,6 +301,7 @@ int config_check(struct host_config *config, const struct config_report *report)
 {
     default_lease(config);
     default_replicas(config);
+    config_apply_defaults(config, report);
     config_derive_partitions(config);
     int result = check_members(config, report);
     if (result == 0)
@@ -319,6 +320,8 @@ int config_check(struct host_config *config, const struct config_report *report)
         result = config_check_addresses(config, report);
     if (result == 0)
         result = check_pairs(config, report); /* again, with the addresses of names */
+    if (result == 0)
+        result = config_default_form(config, report);
     if (result != 0)
         return result;
     config_derive_settings(config);

@@ -69,6 +69,9 @@ int config_check_addresses(struct host_config *config, const struct config_repor
 /* Further parts of it: the first replaces `auto`, the second sets what follows from `memory`. */
 void config_derive_partitions(struct host_config *config);
 int config_derive_memory(struct host_config *config, const struct config_report *report);
+/* Two more, for a file with the key `defaults`. The second needs the members' addresses. */
+void config_apply_defaults(struct host_config *config, const struct config_report *report);
+int config_default_form(struct host_config *config, const struct config_report *report);
 /* Writes config->settings. */
 void config_derive_settings(struct host_config *config);
 

@@ -56,14 +56,6 @@ static void path_of(const struct scope *scope, const char *key, char path[PATH_B
     snprintf(path, PATH_BYTES, "%.100s%s%.64s", scope->path, scope->path[0] != 0 ? "." : "", key);
 }
 
-/* "key:", "key: ~": nothing is behind it. */
-static bool is_empty(const yaml_node_t *node)
-{
-    const char *text = config_scalar(node);
-    return text != NULL && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-           (*text == 0 || strcmp(text, "~") == 0 || words_alike(text, "null"));
-}
-
 /* ---- keys that do not exist ---- */
 
 static const struct config_field *find_field(const struct config_section *section, const char *key)
@@ -230,7 +222,7 @@ static int read_pair(const struct config_report *report, const struct scope *sco
     if (line_of(seen, key) != 0)
         return config_wrong_at(report, name->start_mark, path,
             "given twice, first on line %zu; leave one", line_of(seen, key));
-    if (is_empty(value))
+    if (config_is_empty(value))
         return 0; /* as if it were not there */
     seen->key[seen->count] = key;
     seen->line[seen->count++] = name->start_mark.line + 1;

@@ -20,6 +20,13 @@ const char *config_scalar(const yaml_node_t *node)
                                                           : NULL;
 }
 
+bool config_is_empty(const yaml_node_t *node)
+{
+    const char *text = config_scalar(node);
+    return text != NULL && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+           (*text == 0 || strcmp(text, "~") == 0 || words_alike(text, "null"));
+}
+
 /* The value of a key, with the place of the key in *mark; NULL: there is none. */
 static yaml_node_t *mapping_get(
     yaml_document_t *document, const yaml_node_t *node, const char *key, yaml_mark_t *mark)
@@ -77,6 +84,13 @@ bool config_states(const struct config_report *report, const char *path)
 {
     yaml_mark_t mark;
     return path_get(report, path, &mark) != NULL;
+}
+
+bool config_has_value(const struct config_report *report, const char *path)
+{
+    yaml_mark_t mark;
+    const yaml_node_t *node = path_get(report, path, &mark);
+    return node != NULL && !config_is_empty(node);
 }
 
 yaml_mark_t config_locate(const struct config_report *report, const char *path)

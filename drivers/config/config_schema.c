@@ -15,6 +15,7 @@
 #define MSEC 1000000ull
 #define DAY  (24ull * 3600 * SEC)
 
+static const struct config_choice releases[] = {{"0.7", HOST_DEFAULTS_0_7}, {NULL, 0}};
 static const struct config_choice hashes[] = {
     {"xxh3", TORC_HASH_XXH3}, {"sha1", TORC_HASH_SHA1}, {NULL, 0}};
 static const struct config_choice claims[] = {
@@ -49,6 +50,7 @@ static const struct config_choice bucket_durabilities[] = {
 /* key, where it goes, kind, min, max, choices, what stands for a missing one */
 static const struct config_field root_fields[] = {
     {"node", AT(node), CONFIG_NUMBER, 1, UINT32_MAX, NULL, NULL},
+    {"defaults", AT(defaults), CONFIG_CHOICE, 0, 0, releases, ""},
     {"trust_clock", AT(trust_clock), CONFIG_SWITCH, 0, 0, NULL, "true"},
     {"idle", AT(idle), CONFIG_CHOICE, 0, 0, idles, "adaptive"},
     {"cores", AT(cores), CONFIG_TEXT, 1, HOST_CORES_BYTES - 1, NULL, ""},

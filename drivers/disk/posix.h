@@ -66,6 +66,7 @@ struct disk_posix_config {
     uint64_t cluster;
     const char *cluster_name; /* for messages; NULL: they have the number */
     uint32_t node;
+    uint32_t origin;    /* unless it is 0, the random id of a new directory begins with it */
     uint16_t level_max; /* of this release; a directory of a higher level is refused */
     uint32_t streams;   /* 0 .. streams - 1 are used, and TORC_DISK_STREAM_COPY */
     /*

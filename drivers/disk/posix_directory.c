@@ -154,6 +154,8 @@ static int identity_make(const struct opening *opening, struct directory_identit
     int error = calls_random(opening->faults, identity->disk, sizeof identity->disk);
     if (error != 0)
         return opening_failed(opening, error, "cannot be given a random id");
+    if (opening->config->origin != 0)
+        memcpy(identity->disk, &opening->config->origin, sizeof opening->config->origin);
     identity->crc = identity_crc(identity);
     error = identity_store(opening, identity);
     return error == 0 ? 0 : opening_failed(opening, error, "cannot be given an identity file");

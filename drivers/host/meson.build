@@ -58,7 +58,8 @@ host_sources = files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk
   'threads/worker_client.c',
   'threads/program.c', 'network/protect.c', 'network/provider.c', 'threads/question.c', 'storage/disk_restore.c',
   'diagnostics/audit_log.c', 'diagnostics/repeats.c', 'storage/scrub.c', 'service.c', 'diagnostics/trace.c',
-  'storage/data_dir.c', 'diagnostics/monitor.c', 'threads/update_pool.c', 'threads/updates.c', 'threads/start.c')
+  'storage/belonging.c', 'storage/data_dir.c',
+  'diagnostics/monitor.c', 'threads/update_pool.c', 'threads/updates.c', 'threads/start.c')
 host = static_library('torc_host', host_sources, host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: [host, net_frame],

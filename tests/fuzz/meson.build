@@ -157,7 +157,7 @@ foreach name, target : {
     'drivers/net/dpdk': 'dpdk_card dpdk_device dpdk_kernel dpdk_memory', 'engine/ring': 'bucket',
     'lib/client': 'xa_text', 'tools/redis': 'settings', 'tests/unit/drivers/config': 'host_names',
     'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
-    'cpu_list endpoint net_drivers units'}],
+    'config_record cpu_list endpoint net_drivers units'}],
   'control': [1024, [engine_dep, cmocka_as_is, declare_dependency(link_with: membership_sim)],
     {'engine/wire': 'frames', 'engine/cluster': 'continuation log_choice policy state_lag state_policy state_stream',
     'engine/control': 'admin/admin admin/audit admin/bucket_request admin/late files lag_election lag_reports lag_table peers/packets peers/reach',

@@ -182,7 +182,8 @@ static void test_an_unknown_key_ends_it_at_once_in_one_line(void **state)
     const char *const arguments[] = {"--config", torcd_config(&cluster, 2), NULL};
     assert_int_equal(torcd_run(arguments, text, sizeof text), 1);
     snprintf(expected, sizeof expected,
-        "torcd: %s:10:1: speed: no such key; expected the keys node, trust_clock, idle, cores, "
+        "torcd: %s:10:1: speed: no such key; expected the keys node, defaults, trust_clock, idle, "
+        "cores, "
         "data_dir, services, "
         "http, http_login, cluster, memory, disk, net, tls, buckets\n",
         torcd_config(&cluster, 2));

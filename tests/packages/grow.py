@@ -3,8 +3,8 @@
 """usage: grow.py TORCD TORC ROOT
 
 The configuration of the package torc-server: it serves its machine at once, keeps its data over a restart, and grows
-to three nodes as docs/operating/by-hand.md says. As in the manuals up to 0.5.0, the files lack
-`form: never`. The first node then loses its disk, and is finally replaced. Needs a network of its own.
+to three nodes as docs/operating/by-hand.md says. As up to 0.6.0, the edited files
+allow forming. The first node then loses its disk, and is finally replaced. Needs a network of its own.
 """
 import json
 import pathlib
@@ -68,7 +68,7 @@ def grow(cluster: Cluster, packaged: str) -> None:
     cluster.stop(1)
 
     # 1. An address that others reach.
-    first = re.sub(r"    - \{id: 1.*\n", member(1), packaged)
+    first = re.sub(r"    - \{id: 1.*\n", member(1), packaged).replace("cluster:\n", "cluster:\n  form: auto\n")
     assert first != packaged
     cluster.seed = ADDRESS.format(1)
     cluster.start(1, first)
@@ -126,7 +126,7 @@ def lose_first_disk(cluster: Cluster) -> None:
 
 def replace_first(cluster: Cluster, packaged: str) -> None:
     cluster.seed = ADDRESS.format(2)
-    config = re.sub(r"    - \{id: 1.*\n", member(2) + member(3) + member(4) + "  form: never\n", packaged)
+    config = re.sub(r"    - \{id: 1.*\n", member(2) + member(3) + member(4), packaged)
     cluster.ask("member", "add", "4", "--address", ADDRESS.format(4))
     cluster.start(4, config.replace("node: 1", "node: 4", 1))
     cluster.wait("a new member has the data", lambda status: status["chains.full"] == status["cluster.partitions"])

@@ -74,7 +74,9 @@ class Site:
             assert server.run(patient("torc count --prefix old:")).split()[0] == str(KEYS)
             assert server.run("stat -c '%u %g %a' /etc/torc/keys") == f"0 {USER} 640\n"
             config = (server.etc / "torc.yaml").read_text()
-            assert "form: never" in config and re.findall("#.*", config) == comments, config
+            assert "defaults: 0.7" in config and "form: auto" not in config, config
+            *kept, record = re.findall("#.*", config)
+            assert kept == comments and "belongs to generation" in record, config
 
 
 def grow(site: Site) -> None:

@@ -118,7 +118,7 @@ def wait_until(holds: Callable[[], bool]) -> None:
 def listen_before_the_first_start(first: Server) -> None:
     assert "not an address of this server" in first.command("listen", "192.0.2.1", status=1)
     assert "now start the node" in first.command("listen", SEED)
-    assert "never" not in first.config.read_text()
+    assert "form: auto" in first.config.read_text()
     first.start()
     assert json.loads(first.command("listen", SEED, "--json"))["done"]
     assert "form: never" in first.config.read_text()
@@ -141,10 +141,10 @@ def files_keep_their_comments(second: Server) -> None:
             made = json.loads(second.join("--dry-run", "--json", "--node", 2, "--rack", "zone-a",
                                           "--accept-shrink"))["config"]
             assert second.files() == before
-            assert re.findall("#[^\r\n]*", made) == re.findall("#.*", text), made
+            assert re.findall("#[^\r\n]*", made)[:-1] == re.findall("#.*", text), made  # the last is the record
             assert set(re.findall("\r?\n", made)) == {line_end} and "127.0.9" not in made, made
             assert made.startswith("\ufeff") == (encoding == "utf-8-sig") and ("7500" in made) == ("7500" in text)
-            for part in ": 007", "sessions: 32", "min_members: 2", "form: never", "zone-a", SEED, second.address:
+            for part in ": 007", "sessions: 32", "defaults: 0.7", "belongs to", "zone-a", SEED, second.address:
                 assert part in made, made
     second.write(PACKAGED)
 

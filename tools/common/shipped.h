@@ -9,6 +9,7 @@
 #ifndef COMMON_SHIPPED_H
 #define COMMON_SHIPPED_H
 
+#define SHIPPED_DEFAULTS     "0.7"
 #define SHIPPED_REPLICAS     3
 #define SHIPPED_MIN_MEMBERS  2
 #define SHIPPED_MAX_LAG      "auto"

@@ -15,6 +15,8 @@ from remote import Failed, Host, command
 OF_NODE = ("idle", "cores", "memory", "disk", "net")
 OF_CLUSTER = ("durability", "lease", "heartbeat", "data_away", "trust_sync", "max_lag",
               "window", "sessions", "session_window")
+# What the key `defaults` makes of those keys. It is not passed on, since the test forms its own clusters.
+OF_DEFAULTS = {"0.7": {"durability": "disk", "max_lag": "auto"}}
 
 
 @dataclass
@@ -52,7 +54,7 @@ def interpret(content: bytes, device: str, options: argparse.Namespace) -> NodeF
     file = normal(yaml.load(content, getattr(yaml, "CBaseLoader", yaml.BaseLoader)) or {})
     node = {key: file[key] for key in OF_NODE if key in file}
     whole = file.get("cluster", {})
-    cluster = {key: whole[key] for key in OF_CLUSTER if key in whole}
+    cluster = OF_DEFAULTS.get(file.get("defaults", ""), {}) | {key: whole[key] for key in OF_CLUSTER if key in whole}
     own: Json = next((member for member in whole.get("members", []) if member.get("id") == file.get("node")), {})
     workers = int(own.get("workers", 1))
     net = node.setdefault("net", {})

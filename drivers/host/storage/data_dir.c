@@ -10,9 +10,11 @@
 
 #include "drivers/disk/open.h"
 #include "drivers/host/host.h"
+#include "drivers/host/storage/belonging.h"
 #include "drivers/host/storage/log_raft.h"
 #include "drivers/os.h"
 #include "engine/control/control.h"
+#include "engine/node/forming.h"
 
 /* Opens the eventfds that wake threads: control for workers and its disk, workers for theirs. */
 static int open_wakers(struct torc_node *node, char *error, size_t error_bytes)
@@ -65,6 +67,7 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
     char why[256];
     const struct host_disk *disk = &node->config.disk;
     struct disk_posix_config config = {.path = node->config.data_dir,
+        .origin = belonging_origin(&node->config.record),
         .streams = 1,
         .spare_bytes = RAFT_STORE_SEGMENT_BYTES, /* also a reserve for a full disk */
         .failed = log_disk_error,
@@ -92,36 +95,60 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
-/* Reads the default bucket's partitions and replicas from Raft's log. They are 0 if there is no
- * cluster, or the log is unusable; the engine reports that when it reads the log itself. */
-static struct ring_class read_stored_class(struct torc_disk *disk)
+/* What Raft's log says of the cluster. */
+struct stored_cluster {
+    bool exists; /* also false if the log is unusable, which the engine reports when it reads it */
+    struct ring_class class; /* of the default bucket */
+    struct belonging belonging;
+};
+
+static bool is_only_voter(const struct raft *raft, uint32_t id)
 {
-    struct ring_class class = {0};
+    uint32_t voters = 0;
+    for (uint32_t i = 0; i < raft_member_count(raft); i++)
+        voters += raft_member(raft, i).role == RAFT_VOTER;
+    return voters == 1 && raft_member_role(raft, id) == RAFT_VOTER;
+}
+
+static struct stored_cluster read_stored_cluster(struct torc_disk *disk)
+{
+    struct stored_cluster stored = {0};
     struct log_raft log;
     struct state state;
     const uint64_t unreadable = disk->unreadable;
     void *memory = log_raft_read(disk, &log) > 0 ? log_raft_create_state(&state) : NULL;
-    if (memory != NULL && log_raft_apply(&log, &state) && state.formed)
-        class = state.class[0];
+    if (memory != NULL && log_raft_apply(&log, &state) && state.formed) {
+        stored.exists = true;
+        stored.class = state.class[0];
+        stored.belonging = (struct belonging){.identity = disk->identity,
+            .generation = raft_generation_of(raft_term(log.raft)),
+            .epoch = state.epoch,
+            .votes_alone = is_only_voter(log.raft, state_raft_id(host_storage_disk(disk)))};
+    }
     free(memory);
     free(log.memory);
     disk->unreadable = unreadable; /* the second reading counts these blocks */
-    return class;
+    return stored;
 }
 
-/* The file's members may have changed since the cluster formed, and with them what `auto` gives. */
-static void follow_stored_cluster(struct torc_node *node)
+/* Checks the stored cluster against the file's record. The file's members may have changed since
+ * the cluster formed, and with them what `auto` gives. */
+static int follow_stored_cluster(struct torc_node *node, char *error, size_t error_bytes)
 {
     struct host_config *config = &node->config;
-    if (!config->has_auto_partitions && !config->has_default_replicas)
-        return;
-    const struct ring_class class = read_stored_class(node->disk);
-    if (host_config_follow_cluster(config, &class))
+    if (!config->has_auto_partitions && !config->has_default_replicas && config->record.line == 0)
+        return 0;
+    const struct stored_cluster stored = read_stored_cluster(node->disk);
+    if (!stored.exists)
+        return 0;
+    const int result = belonging_check(config, &stored.belonging, error, error_bytes);
+    if (result == 0 && host_config_follow_cluster(config, &stored.class))
         host_trace(&node->trace,
             "data_dir: its cluster is larger than the file implies, so this node takes memory for "
             "%llu partitions of %llu replicas",
             (unsigned long long)config->cluster.partitions,
             (unsigned long long)config->cluster.replicas);
+    return result;
 }
 
 int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes)
@@ -130,9 +157,7 @@ int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes)
     if (result != 0 || node->config.data_dir[0] == 0)
         return result;
     result = open_disk(node, error, error_bytes);
-    if (result == 0)
-        follow_stored_cluster(node);
-    return result;
+    return result == 0 ? follow_stored_cluster(node, error, error_bytes) : result;
 }
 
 void host_data_dir_config(struct torc_node *node)
@@ -169,6 +194,10 @@ void host_data_dir_tick(struct torc_node *node, uint64_t now_ns)
 {
     if (node->storage == NULL)
         return;
+    /* Only a node without a cluster asks, so a slow file system delays no heartbeat. */
+    if (node->config.cluster.never_forms != 0)
+        node_allow_forming(node->engine,
+            !node_has_cluster(node->engine) && belonging_is_told_to_form(node->config.data_dir));
     if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED) ||
         __atomic_exchange_n(&node->files.renew_raft, false, __ATOMIC_RELAXED))
         host_storage_renew(node->storage);

@@ -207,7 +207,7 @@ static const char *leaderless_text(const struct membership *m)
         return "no leader is known: more than half of the voters must be up and reach each other";
     if (m->config.never_forms)
         return "no leader is known, and this node has no state: with cluster.form: never it forms "
-               "no cluster; is its data_dir mounted?";
+               "no cluster; is its data_dir mounted? A new cluster needs torc server form";
     return "no leader is known, and this node has no state: it waits until a leader takes it in";
 }
 

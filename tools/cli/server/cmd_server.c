@@ -48,15 +48,15 @@ static void print_result(const struct server *server)
     }
 }
 
-enum { LISTEN, JOIN, FOUND, DETECT };
+enum { LISTEN, JOIN, FOUND, DETECT, FORM };
 
 static int run(struct cli *cli)
 {
     static bool (*const commands[])(struct server *) = {
-        server_listen, server_join, server_found, server_detect};
+        server_listen, server_join, server_found, server_detect, server_form};
     struct server server = {.cli = cli, .options = options, .steps = json_array()};
     server.has_systemd = systemd_runs_node(options.config);
-    if (node_file_read(&server) && own_node_look(&server))
+    if (node_file_read(&server) && (cli->variant == FORM || own_node_look(&server)))
         (void)commands[cli->variant](&server);
     if (server.exit == CLI_DONE)
         print_result(&server);
@@ -139,6 +139,9 @@ static const struct cli_subcommand subcommands[] = {
         "whose server has a new address moves there"},
     {"found", "ADDRESS [--keys FILE]", "--keys", run, FOUND,
         "begins a new, empty cluster at that address, with the configuration of one that is lost"},
+    {"form", "", "", run, FORM,
+        "lets the running, empty nodes of this configuration form a new cluster; run it once, on "
+        "the first member"},
     {"detect", "", "", run, DETECT,
         "keeps a node that has never run from starting a cluster of its own, if a cluster still "
         "has a member on this server; the package runs it when it is installed"},

@@ -3,8 +3,8 @@
  * Makes this machine the first server of a cluster. `listen` keeps the cluster that it has, and
  * `found` begins a new one from the file of a cluster that was lost.
  *
- * Both end with `form: never` in the file, before any other server joins. A node that has no
- * cluster yet needs `form: auto` for one start.
+ * Both end with a file that forbids forming and records the cluster, before any other server joins.
+ * A node that has no cluster yet needs `form: auto` for one start.
  */
 #include <unistd.h>
 
@@ -43,8 +43,11 @@ static bool restart_and_wait(struct server *server)
 
 static bool forbid_forming(struct server *server)
 {
+    const struct host_config *file = &server->before;
     if (server->own.has_cluster)
-        yaml_text_set(&server->file, "cluster.form", "never");
+        belonging_forbid_forming(server, server->own.level);
+    else if (file->defaults != HOST_DEFAULTS_BARE && file->cluster.never_forms == 0)
+        yaml_text_set(&server->file, "cluster.form", "auto"); /* also once it has left loopback */
     return node_file_check(server);
 }
 
@@ -57,9 +60,12 @@ static bool serve(struct server *server)
     if (!forbid_forming(server))
         return false;
     /* The file counts from the next start on. Until then the node would report may_form_alone. */
-    const bool restarts = server->file.is_changed && server->has_systemd &&
+    const bool may_form = !serves || server->before.cluster.never_forms == 0;
+    const bool restarts = may_form && server->file.is_changed && server->has_systemd &&
                           server->own.members == 1 && server->own.memory_bucket[0] == 0;
-    if (!node_file_write(server) || (restarts && !restart_and_wait(server)))
+    belonging_record(server, server->own.generation, server->own.epoch);
+    if (!node_file_check(server) || !node_file_write(server) ||
+        (restarts && !restart_and_wait(server)))
         return false;
     server->is_done = !server->options.is_dry_run;
     server_say(server, "node %u serves at %s, and other servers can join it",

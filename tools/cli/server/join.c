@@ -282,9 +282,13 @@ static bool edit_file(struct join *join)
     struct server *server = join->server;
     node_file_set_self(server);
     node_file_set_members(server, join->member, join->members);
-    yaml_text_set(&server->file, "cluster.form", "never");
-    return (join->has_state || node_file_set_settings(server, join->status.json)) &&
-           node_file_check(server) && own_address_check(server); /* now with all its workers */
+    const json_t *status = join->status.json;
+    if (!join->has_state && !node_file_set_settings(server, status))
+        return false;
+    belonging_forbid_forming(server, (uint32_t)status_number(status, "cluster.level"));
+    belonging_record(server, (uint32_t)status_number(status, "cluster.generation"),
+        (uint64_t)status_number(status, "cluster.epoch"));
+    return node_file_check(server) && own_address_check(server); /* now with all its workers */
 }
 
 /* True if the node runs as a member already. It is then not restarted. */

@@ -6,6 +6,7 @@
  *   first.c       listen and found     own_node.c     what the node here holds; its data_dir
  *   join.c        join                 own_address.c  chooses and checks the node's address
  *   follow.c      waits for the copy   systemd.c      stops and starts torcd
+ *   form.c        form                 belonging.c    ties the file to the node's cluster
  *   former.c      looks for a cluster that this server has belonged to; detect
  *   start_check.c could a node start with the new file?
  *   store_size.c  would this node shrink the cluster's store?
@@ -50,7 +51,8 @@ struct own_node {
     char memory_bucket[RING_NAME_BYTES]; /* one that a restart would empty; "": there is none */
     bool shows_data;                     /* false says nothing of a stopped node's keys */
     uint64_t cluster, stored_bytes;      /* the bytes of its keys are known only while it runs */
-    uint32_t id, generation, members, partitions;
+    uint32_t id, generation, members, partitions, level;
+    uint64_t epoch;
 };
 
 struct server {
@@ -122,6 +124,15 @@ struct survival {
 struct survival survival_judge(const json_t *status, const struct ring *ring);
 /* Prints what a failure would still cost, although the outlook is SURVIVAL_GIVEN. */
 void survival_warn(const struct server *server, const json_t *status, const struct ring *ring);
+
+/* ---- form.c, belonging.c ---- */
+
+bool server_form(struct server *server);
+/* Edits the file so that the node forms no cluster. Call it once its members and settings are set.
+ */
+void belonging_forbid_forming(struct server *server, uint32_t level);
+/* Records in the file which cluster the node belongs to, unless it has that record already. */
+void belonging_record(struct server *server, uint32_t generation, uint64_t epoch);
 
 /* ---- former.c ---- */
 

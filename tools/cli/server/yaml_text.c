@@ -332,16 +332,11 @@ static void cut_in_line(struct yaml_text *yaml, size_t from, size_t to)
         splice(yaml, from, to, "%s", start == from && yaml->text[to] == '#' ? " " : "");
 }
 
-void yaml_text_remove(struct yaml_text *yaml, const char *list, size_t index)
+/* Removes a key or an item, and the comma behind it. */
+static void cut(struct yaml_text *yaml, size_t from, size_t to)
 {
-    struct found found;
-    if (!find_list(yaml, list, index + 1, &found))
-        return;
-    const size_t from = item_start(yaml->text, &found, index);
-    size_t to = item_end(yaml->text, &found, index);
     if (yaml->text[next_token(yaml->text, to)] == ',')
         to = next_token(yaml->text, to) + 1;
-    yaml_document_delete(&found.document);
     while (to > from) { /* line by line from the end, each up to its comment */
         size_t line = to - 1;
         while (line > from && yaml->text[line - 1] != '\n')
@@ -352,4 +347,38 @@ void yaml_text_remove(struct yaml_text *yaml, const char *list, size_t index)
             cut_in_line(yaml, first, last < to ? last : to);
         to = line;
     }
+}
+
+void yaml_text_remove(struct yaml_text *yaml, const char *list, size_t index)
+{
+    struct found found;
+    if (!find_list(yaml, list, index + 1, &found))
+        return;
+    const size_t from = item_start(yaml->text, &found, index);
+    const size_t to = item_end(yaml->text, &found, index);
+    yaml_document_delete(&found.document);
+    cut(yaml, from, to);
+}
+
+/* ---- whole keys and lines ---- */
+
+void yaml_text_unset(struct yaml_text *yaml, const char *path)
+{
+    struct found found;
+    if (!find(yaml, path, &found))
+        return;
+    if (found.key != NULL)
+        cut(yaml, offset_of(yaml->text, found.key->start_mark),
+            span_of(yaml->text, found.key, found.value).to);
+    yaml_document_delete(&found.document);
+}
+
+void yaml_text_set_line(struct yaml_text *yaml, unsigned number, const char *line)
+{
+    const char *text = yaml->text;
+    size_t at = number == 0 ? strlen(text) : 0;
+    for (unsigned i = 1; i < number && text[at] != 0; at++)
+        i += text[at] == '\n';
+    splice(
+        yaml, at, at + strcspn(text + at, "\r\n"), "%s%s", line, number == 0 ? yaml->line_end : "");
 }

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The key `defaults`, and the record of `torc server`.
+ */
+#include "drivers/config/config_record.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/raft/raft.h"
+#include "tests/harness/group.h"
+
+#define TOP    "defaults: 0.7\ndata_dir: /d\n"
+#define ALONE  "members: [{id: 1, name: a, address: 10.0.0.1}]"
+#define LOCAL  "members: [{id: 1, name: a, address: 127.0.0.1}]"
+#define RECORD "# torc server: this node belongs to generation 70000, since epoch 9"
+
+static struct host_config config;
+static char error[HOST_ERROR_BYTES];
+
+static bool reads(const char *top, const char *cluster)
+{
+    char text[1024];
+    const int bytes = snprintf(
+        text, sizeof text, "node: 1\ncluster: {name: t, partitions: 4, %s}\n%s", cluster, top);
+    host_config_free(&config);
+    return host_config_parse("t.yaml", text, (size_t)bytes, &config, error) == 0;
+}
+
+/* A file with the key means the same as one without it that has the lines of `spelled_out`. */
+static void means(const char *cluster, const char *spelled_out)
+{
+    assert_true(reads("data_dir: /d\n", spelled_out));
+    const struct host_cluster expected = config.cluster;
+    assert_true(reads(TOP, cluster));
+    assert_memory_equal(&config.cluster, &expected, sizeof expected);
+}
+
+/* Released files rely on this, so no later release may change it. */
+static void test_the_defaults_of_0_7_keep_their_meaning(void **state)
+{
+    (void)state;
+#define SAFE "start_alone: true, max_lag: auto, durability: disk, "
+    means(ALONE, SAFE "replicas: 3, min_members: 2, form: never, " ALONE);
+    means(
+        "min_members: ~, form: , " ALONE, SAFE "replicas: 3, min_members: 2, form: never, " ALONE);
+    means("replicas: 2, " ALONE, SAFE "replicas: 2, min_members: 2, form: never, " ALONE);
+    means("replicas: 1, " ALONE, SAFE "replicas: 1, form: never, " ALONE);
+    means("lag_copies: 1, " ALONE, SAFE "replicas: 3, lag_copies: 1, form: never, " ALONE);
+    means("membership: static, form: auto, " ALONE, SAFE "membership: static, " ALONE);
+    means(LOCAL, SAFE "replicas: 3, min_members: 2, " LOCAL);
+#define STATED "replicas: 2, min_members: 1, start_alone: no, max_lag: off, durability: memory, "
+    means(STATED "form: auto, " ALONE, STATED ALONE);
+    assert_false(reads("defaults: 0.8\n", ALONE));
+    assert_non_null(strstr(error, "expected 0.7"));
+}
+
+static void test_only_a_node_alone_on_loopback_forms_by_itself(void **state)
+{
+    (void)state;
+    assert_true(reads(TOP, "members: [{id: 1, name: a, address: \"::1\"}]"));
+    assert_false(config.cluster.never_forms);
+    assert_true(reads(TOP,
+        "members: [{id: 1, name: a, address: 127.0.0.1}, {id: 2, name: b, address: 127.0.0.2}]"));
+    assert_true(config.cluster.never_forms);
+}
+
+static void test_a_file_that_could_never_form_is_refused(void **state)
+{
+    (void)state;
+    assert_false(reads("defaults: 0.7\n", "durability: memory, " ALONE));
+    assert_non_null(strstr(error, "set data_dir, or write form: auto"));
+    assert_false(reads(TOP, "membership: static, " ALONE));
+    assert_non_null(strstr(error, "write form: auto"));
+}
+
+static void test_the_record_is_read_as_people_save_it(void **state)
+{
+    (void)state;
+    assert_true(reads("  " RECORD " \r\n", ALONE));
+    assert_true(config.record.line == 3 && config.record.generation == 70000);
+    assert_int_equal(config.record.epoch, 9);
+    char wide[2 * sizeof RECORD] = "\xff\xfe";
+    for (size_t i = 0; i < strlen(RECORD); i++)
+        wide[2 + 2 * i] = RECORD[i];
+    struct host_record record;
+    assert_int_equal(config_record_read("t.yaml", wide, sizeof wide, &record, error), 0);
+    assert_int_equal(record.generation, 70000);
+    assert_false(reads(RECORD "x\n", ALONE));
+    assert_string_equal(
+        error, "t.yaml:3:1: the record of torc server was edited; delete this line");
+    assert_false(reads(RECORD "\n" RECORD, ALONE));
+    assert_non_null(strstr(error, ":4:1: the record of torc server was given twice"));
+}
+
+static void test_only_a_forced_recovery_changes_the_recorded_generation(void **state)
+{
+    (void)state;
+    const uint32_t first = 70000, forced = 1u << RAFT_RECOVERIES_SHIFT | wire_lineage(first);
+    const struct host_record before = {.generation = first}, after = {.generation = forced};
+    assert_true(config_record_covers(&before, first) && config_record_covers(&before, forced));
+    assert_true(config_record_covers(&after, first));
+    assert_false(config_record_covers(&before, first + (1u << WIRE_LINEAGE_BITS)));
+    assert_false(config_record_covers(&before, forced + 1));
+}
+
+TEST_GROUP(host_config_defaults)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_defaults_of_0_7_keep_their_meaning),
+        cmocka_unit_test(test_only_a_node_alone_on_loopback_forms_by_itself),
+        cmocka_unit_test(test_a_file_that_could_never_form_is_refused),
+        cmocka_unit_test(test_the_record_is_read_as_people_save_it),
+        cmocka_unit_test(test_only_a_forced_recovery_changes_the_recorded_generation),
+    };
+    return GROUP_RUN(tests);
+}
