@@ -6,24 +6,22 @@ kind: ConfigMap
 metadata:
   name: torc
 data:
-  # Each pod adds its own line "node: N". Once the cluster exists, add "form: never" to the section cluster.
+  # Each pod adds its own line "node: N". Once the pods run, form their cluster with
+  # "kubectl exec torc-0 -- torc server form".
   torc.yaml: |
+    defaults: 0.7 # releases before 0.7.0 refuse this key
     data_dir: /var/lib/torc/data
     http: 0.0.0.0:7400 # "[::]:7400" if pods have IPv6 addresses
     cluster:
       name: torc
       partitions: 64
-      replicas: 3
-      min_members: 2
-      max_lag: auto # releases before 0.5.0 refuse this key
-      durability: disk
       lease: 1s
       members:
         - {id: 1, name: torc-0, address: torc-0.torc}
         - {id: 2, name: torc-1, address: torc-1.torc}
         - {id: 3, name: torc-2, address: torc-2.torc}
     memory: {total: 80%}
-    disk: {scrub_every: 24h} # releases before 0.5.0 refuse this key
+    disk: {scrub_every: 24h}
 ---
 apiVersion: v1
 kind: Service
@@ -87,18 +85,25 @@ spec:
             matchLabels: {app: torc}
       containers:
         - name: torc
-          image: torc # from contrib/container/Containerfile, in your registry
+          # From contrib/container/Containerfile, in your registry. Without a tag, Kubernetes would pull
+          # it at each start, and any restart could upgrade a member.
+          image: torc:0.7.0
           command:
             - sh
             - -ec
             - |
               { echo "node: `expr "${POD##*-}" + 1`"; cat /config/torc.yaml; } >/etc/torc/torc.yaml
+              [ -z "$ZONE" ] || sed -i "/rack:/!s/name: $POD,/& rack: $ZONE,/" /etc/torc/torc.yaml
               ln -sf /secret/keys /etc/torc/keys
               exec torcd
           env:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            # The member's rack, unless its entry has one. Pods have this label from Kubernetes 1.35 on.
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
           ports:
             - {name: torc, containerPort: 7400, protocol: UDP}
             - {name: http, containerPort: 7400, protocol: TCP}

@@ -99,6 +99,11 @@ def configurations(root: pathlib.Path, build: pathlib.Path) -> None:
     run(build / "tools/torc-redis", "--check", "--config", root / "debian/redis.yaml")
 
 
+def image_tag(root: pathlib.Path, build: pathlib.Path) -> None:
+    version = run(build / "tools/torcd", "--version").split()[1]
+    assert f"image: torc:{version}\n" in (root / "contrib/kubernetes/torc.yaml").read_text()
+
+
 def container(root: pathlib.Path, _build: pathlib.Path) -> None:
     text = (root / "contrib/container/Containerfile").read_text().replace("\\\n", "")
     lines = [line for line in text.splitlines() if line and not line.startswith("#")]
@@ -116,7 +121,7 @@ def container(root: pathlib.Path, _build: pathlib.Path) -> None:
 def main() -> None:
     root, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
     failed = 0
-    for check in (versions, dependencies, development, files, symbols, units, configurations, container):
+    for check in (versions, dependencies, development, files, symbols, units, configurations, image_tag, container):
         try:
             check(root, build)
             print(f"ok: {check.__name__}")
