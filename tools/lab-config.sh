@@ -7,7 +7,7 @@ lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replica
 lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
 lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
-lab_max_lag='' lab_lag_copies='' lab_min_members=''
+lab_max_lag='' lab_lag_copies='' lab_min_members='' lab_defaults=''
 lab_build=$root/build
 [ -x "$lab_build/tools/torcd" ] || [ ! -x "$root/build-demo/tools/torcd" ] || lab_build=$root/build-demo
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
@@ -113,6 +113,8 @@ parse_up() {
     fi
     ((${lab_min_members:-1} <= lab_replicas)) ||
         die_usage "up: --min-members $lab_min_members needs at least as many replicas, not $lab_replicas"
+    ((${lab_min_members:-1} == 1 || ${lab_lag_copies:-2} > 1)) ||
+        die_usage "up: --lag-copies 1 excludes --min-members $lab_min_members"
     ((${lab_queues:-1} <= $(most_workers))) ||
         die_usage "up: --queues $lab_queues needs at least as many workers, not $lab_workers"
     local name
@@ -120,6 +122,10 @@ parse_up() {
         [ -x "$lab_build/tools/$name" ] ||
             die "$lab_build/tools/$name does not exist: tools/demo --build-only makes a build in build-demo"
     done
+    # --build may name an earlier release, which refuses the key.
+    if $is_shipped && [[ $("$lab_build/tools/torcd" --version) != "torcd 0."[1-6].* ]]; then
+        lab_defaults=$(shipped DEFAULTS)
+    fi
 }
 
 # What later commands need to know of the lab.
@@ -180,17 +186,24 @@ net:
 END
 }
 
+# config_setting KEY VALUE: leaves the key out if it has no value, or if `defaults` gives it that one.
+config_setting() {
+    [[ -z $2 || (-n $lab_defaults && $2 = "$(shipped "${1^^}")") ]] || echo "  $1: $2"
+}
+
 # The rest of the section `cluster`, and the folder that it needs.
 config_live() {
     cat <<END
-  durability: $lab_durability
   membership: $lab_membership
   on_loss: $lab_on_loss
   heartbeat: $lab_heartbeat
   lease: $lab_lease
 END
-    [ -z "$lab_min_members" ] || echo "  min_members: $lab_min_members"
-    [ -z "$lab_max_lag" ] || echo "  max_lag: $lab_max_lag"
+    # A lab forms its cluster without a command, and does not begin with fewer nodes than replicas.
+    [ -z "$lab_defaults" ] || printf '  form: auto\n  start_alone: false\n'
+    config_setting durability "$lab_durability"
+    config_setting min_members "${lab_min_members:-${lab_defaults:+1}}"
+    config_setting max_lag "$lab_max_lag"
     [ -z "$lab_lag_copies" ] || echo "  lag_copies: $lab_lag_copies"
 }
 
@@ -204,6 +217,7 @@ config_write() {
     mkdir -p "$lab_dir/n$1.data"
     cat >"$lab_dir/n$1.yaml" <<END
 node: $1
+${lab_defaults:+defaults: $lab_defaults}
 cluster:
   name: lab
   partitions: $lab_partitions

@@ -34,6 +34,7 @@ class Mixed(Lab):
 
     protect = None  # the old release creates the key file
     is_shipped = OLD_LEVEL >= 5  # earlier releases lack max_lag
+    has_defaults_key = False
 
     def __init__(self, folder: str, nodes: int, first: Path, **settings: Any) -> None:
         self.release = dict.fromkeys(range(1, nodes + 1), first)
