@@ -141,6 +141,9 @@ struct torc_client {
 /* Reads the seeds into client->config. Lets client->local be of IPv6 if they need that. */
 int client_seeds_open(struct torc_client *client, const char *text,
     const struct torc_client_options *options, char *error, size_t error_bytes);
+/* Gives a running client other seeds, which must be addresses. Keeps the old ones if it can reach
+ * none of them. */
+void client_seeds_replace(struct torc_client *client, const char *text);
 /* Call in a turn, once client->seeds_ns has come. */
 void client_seeds_follow(struct torc_client *client, uint64_t now_ns);
 

@@ -57,6 +57,18 @@ int client_seeds_open(struct torc_client *client, const char *text,
         "the seeds have IPv6 addresses, which need the driver socket, and no local IPv4 address");
 }
 
+void client_seeds_replace(struct torc_client *client, const char *text)
+{
+    struct seeds seeds;
+    char unread[ENDPOINT_ERROR_BYTES];
+    if (seeds_read(text, &seeds, unread, sizeof unread) != 0)
+        return;
+    seeds_end(&client->seeds);
+    client->seeds = seeds;
+    if (list_seeds(client))
+        client_core_seeds(client->core, client->config.seed, client->config.seeds);
+}
+
 void client_seeds_follow(struct torc_client *client, uint64_t now_ns)
 {
     client->seeds_ns = now_ns + LOST_NS;

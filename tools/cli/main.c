@@ -92,7 +92,7 @@ static void usage(FILE *to)
           "torc help VERB shows its options and examples. Words after -- are never options.\n"
           "\n"
           "--seed ADDRESS[:PORT][,...] or TORC_SEED names some nodes of the cluster, as\n"
-          "-h and -p do for redis-cli. Without them, torc asks the members that are listed\n"
+          "-h and -p do for redis-cli. Without them, torc asks the cluster of the node\n"
           "in /etc/torc/torc.yaml, or else " CLI_SEED_DEFAULT ". TORC_KEYS names the file with\n"
           "your credentials: see torc help account and torc help key.\n"
           "\n"

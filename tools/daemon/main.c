@@ -24,6 +24,7 @@
 #include "tools/common/notify.h"
 #include "tools/daemon/http/http.h"
 #include "tools/daemon/probe/probe.h"
+#include "tools/daemon/publish.h"
 
 #define DRAIN_MS         5000u
 #define SECOND_SIGNAL_MS 100
@@ -246,7 +247,7 @@ static void await_stop(struct signals *signals, const struct notify *notify,
     } while (sem_clockwait(&signals->stop, CLOCK_MONOTONIC, &until) != 0);
 }
 
-static int run(struct torc_node *node, bool notifies_ready)
+static int run(struct torc_node *node, const struct arguments *arguments)
 {
     static struct signals signals;
     static struct notify notify;
@@ -269,8 +270,11 @@ static int run(struct torc_node *node, bool notifies_ready)
     (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
     /* This thread stays off the workers' processors, too. */
     (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
-    await_stop(&signals, &notify, node, notifies_ready);
+    if (strcmp(arguments->config, HOST_CONFIG_DEFAULT) == 0) /* programs look at no other node */
+        publish_start(node);
+    await_stop(&signals, &notify, node, arguments->notifies_ready);
     notify_send(&notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
+    publish_end();
     torc_node_stop(node, DRAIN_MS);
     return EXIT_SUCCESS;
 }
@@ -319,7 +323,7 @@ int main(int argc, char **argv)
         if (result != EXIT_SUCCESS)
             complain(error);
     } else if (!arguments.check) {
-        result = run(node, arguments.notifies_ready);
+        result = run(node, &arguments);
     } else if (host_services_check(node, error, sizeof error) != 0 ||
                host_layout_check(node, error, sizeof error) != 0 ||
                !http_check(&http, error, sizeof error)) {

@@ -190,10 +190,26 @@ static void tell_ready(const struct redis_settings *settings)
     notify_send(&notify, "READY=1");
 }
 
+static char seed_addresses[SEEDS_MAX * TORC_ADDRESS_TEXT_BYTES];
+static const struct host_seeds *local_seeds;
+
+/* Follows the members that the node on this server knows. */
+static bool renew_seeds(void)
+{
+    char seeds[HOST_SEEDS_BYTES];
+    static_assert(sizeof seeds <= sizeof seed_addresses, "they fit");
+    host_seeds_list(local_seeds, seeds);
+    if (strcmp(seeds, seed_addresses) == 0)
+        return false;
+    memcpy(seed_addresses, seeds, strlen(seeds) + 1);
+    return true;
+}
+
 static int run(const struct redis_settings *settings, struct tls *tls, struct sandbox *sandbox,
     struct torc_port *net)
 {
-    char seeds[SEEDS_MAX * TORC_ADDRESS_TEXT_BYTES], error[ERROR_BYTES];
+    char error[ERROR_BYTES];
+    local_seeds = &settings->local;
     struct door_settings door = {.order = (enum door_order)settings->order,
         .exec = (enum door_exec)settings->exec,
         .answer_ns = settings->timeout,
@@ -204,7 +220,8 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
         .wait_blocks = settings->wait != 0,
         .needs_login = settings->login != 0,
         .password = settings->password,
-        .seeds = seeds,
+        .seeds = seed_addresses,
+        .renew_seeds = settings->local.configured.count != 0 ? renew_seeds : NULL,
         .net = net,
         .seed_names = settings->seed,
         .sentinel_names = settings->sentinel_name,
@@ -224,7 +241,8 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     struct listeners listeners = {0};
     struct torc_client *client = NULL;
     limit_clients(&door);
-    if (!resolve_seeds(settings->seed, seeds, error) || !open_ports(settings, &listeners, error))
+    if (!resolve_seeds(settings->seed, seed_addresses, error) ||
+        !open_ports(settings, &listeners, error))
         return complain(error);
     read_proxies(settings, settings->cluster, &listeners, &door.cluster);
     read_proxies(settings, settings->sentinels, &listeners, &door.sentinels);

@@ -11,7 +11,6 @@
 #include <torc/port.h>
 
 #include "drivers/config/config.h"
-#include "drivers/config/config_seeds.h"
 #include "drivers/config/config_syntax.h"
 #include "drivers/config/config_value.h"
 #include "drivers/config/nearest.h"
@@ -308,7 +307,9 @@ int redis_settings_read(int argc, char **argv, struct redis_settings *settings)
     const char *seed = getenv("TORC_SEED");
     if (status == DAEMON_RUN && settings->seed[0] == 0 && seed != NULL)
         (void)snprintf(settings->seed, sizeof settings->seed, "%s", seed);
-    if (status == DAEMON_RUN && settings->seed[0] == 0)
-        host_config_seeds(HOST_CONFIG_DEFAULT, settings->seed);
+    if (status == DAEMON_RUN && settings->seed[0] == 0) {
+        host_seeds_load(HOST_CONFIG_DEFAULT, &settings->local);
+        host_seeds_list(&settings->local, settings->seed);
+    }
     return status;
 }

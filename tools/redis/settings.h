@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "drivers/config/config_seeds.h"
+
 #define REDIS_CONFIG_DEFAULT "/etc/torc/redis.yaml"
 #define REDIS_KEYS_DEFAULT   "/etc/torc/keys"
 #define REDIS_TEXT_BYTES     512u
@@ -17,6 +19,7 @@ struct redis_settings {
     const char *config;              /* the file; NULL: none */
     uint64_t is_check;               /* only look whether the settings are valid */
     char seed[2 * REDIS_TEXT_BYTES]; /* HOST_SEEDS_BYTES fit */
+    struct host_seeds local;         /* where `seed` is from; all 0 if somebody has named it */
     char listen[REDIS_TEXT_BYTES];
     char password[REDIS_TEXT_BYTES];
     char cluster[REDIS_TEXT_BYTES];

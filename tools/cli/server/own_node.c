@@ -243,7 +243,8 @@ static bool is_of_logs(const char *name)
 
 static bool has_only_own_files(struct server *server)
 {
-    static const char others[] = ". .. lost+found lock identity identity.new " DISCARDED;
+    static const char others[] = ". .. lost+found lock identity identity.new members members.new "
+                                 "unreached " DISCARDED;
     const bool may_have_logs = has_file(server, DIRECTORY_IDENTITY) || has_file(server, DISCARDED);
     char why[320] = "";
     DIR *folder = opendir(server->before.data_dir);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "drivers/os.h"
+#include "lib/client/client_host.h"
 #include "tools/redis/failover/rounds.h"
 #include "tools/redis/server/audit.h"
 #include "tools/redis/server/peer.h"
@@ -48,6 +49,7 @@ struct server {
     bool is_stopping;
     bool waits_in_ms;       /* epoll_pwait2 is not available */
     uint64_t rest_until_ns; /* no connection is accepted before; 0: they are */
+    uint64_t seeds_ns;      /* when follow_seeds is due */
     uint64_t stop_ns;       /* when it ends at the latest, if is_stopping */
 };
 
@@ -176,6 +178,18 @@ static void poll_logins(const struct server *server)
     }
 }
 
+/* An idle client fetches no ring. Without new seeds, it would not find the members that have joined
+ * meanwhile once the nodes that it knows are down. */
+static void follow_seeds(struct server *server)
+{
+    const struct door *door = &server->door;
+    server->seeds_ns = door->now_ns + SECOND_NS;
+    if (door->settings->renew_seeds == NULL || !door->settings->renew_seeds())
+        return;
+    for (struct login *i = door->logins; i != NULL; i = i->next)
+        client_seeds_replace(i->client, door->settings->seeds);
+}
+
 static void watch_scripts(const struct server *server)
 {
     struct sandbox *sandbox = server->door.settings->sandbox;
@@ -225,6 +239,8 @@ static bool turn(struct server *server)
     }
     if (door->now_ns >= redis_audit_due_ns())
         redis_audit_flush();
+    if (door->now_ns >= server->seeds_ns)
+        follow_seeds(server);
     if (may_have_closes(events, count))
         peers_take_closes(&server->peers);
     for (int i = 0; i < count; i++)

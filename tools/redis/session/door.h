@@ -64,6 +64,8 @@ struct door_settings {
     const char *seeds;      /* for the clients of accounts: addresses, since a name would block */
     const char *seed_names; /* as configured: those clients look them up if no address answers */
     struct torc_port *net;  /* for the same, as long as it has room; NULL: sockets */
+    /* Called once a second. True if it has rewritten `seeds`. May be NULL. */
+    bool (*renew_seeds)(void);
     uint32_t clients_max;
     struct cluster cluster;
     struct cluster sentinels;   /* count 0: only this one, as the client has reached it */
