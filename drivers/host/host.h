@@ -38,6 +38,7 @@
 #include "drivers/host/machine/measure.h"
 #include "drivers/host/machine/memory.h"
 #include "drivers/host/network/addresses.h"
+#include "drivers/host/network/knocks.h"
 #include "drivers/host/network/protect.h"
 #include "drivers/host/network/provider.h"
 #include "drivers/host/network/steer.h"
@@ -106,6 +107,7 @@ struct torc_node {
     bool tries_to_leave; /* torc_node_try_leave waits for its outcome; any thread reads it */
     struct host_port port;
     struct host_addresses addresses;
+    struct host_knocks knocks;
     struct node_config engine_config;
     struct ring *plan;                  /* of the configured members; from malloc */
     struct torc_disk *disk;             /* NULL: no data_dir */

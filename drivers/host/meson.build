@@ -51,7 +51,7 @@ host_config = static_library('torc_host_config', config_sources,
 host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp],
   include_directories: [include, root], dependencies: [host_deps, net_dep])
 host_thread_sources = files('threads/watch.c', 'threads/watch_disk.c', 'threads/watch_port.c', 'threads/watcher.c', 'threads/worker.c',
-  'network/inbox.c', 'network/junction.c')
+  'network/inbox.c', 'network/junction.c', 'network/knocks.c')
 host_start_sources = files('storage/disk_restore.c', 'threads/start.c', 'storage/stream.c')  # for tests/stress
 host_worker_sources = files('network/steer.c') + host_thread_sources
 host_sources = files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk.c', 'layout.c', 'node.c', 'stop.c',

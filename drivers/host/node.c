@@ -288,6 +288,7 @@ static void end_threads(struct torc_node *node)
         pthread_join(node->worker[i].thread, NULL);
     node->workers_running = 0;
     host_scrub_end(&node->scrub);
+    host_watcher_end(&node->knocks.watcher);
     for (unsigned i = 0; i < HOST_WATCHERS; i++)
         host_watcher_end(&node->watcher[i]);
     __atomic_store_n(&node->stop_control, true, __ATOMIC_RELAXED);
@@ -298,7 +299,7 @@ static void end_threads(struct torc_node *node)
 
 static int start_threads(struct torc_node *node, char *error, size_t error_bytes)
 {
-    int cause = 0;
+    int cause = host_knocks_start(node);
     node->stepped_ns = host_now_ns(); /* a thread is not stalled before its first step */
     for (unsigned i = 0; i < node->workers; i++)
         node->worker[i].stepped_ns = node->stepped_ns;

@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "engine/client/core.h"
-
-#define NO_CLASS UINT16_MAX
+#include "engine/wire/knock.h"
 
 /* In the fetch, each worker is a piece, and the generation is the member's id. */
 int client_core_ping(struct client_core *core, uint16_t member, uint8_t answered[TORC_WORKERS_MAX],
@@ -37,7 +36,7 @@ static void send_ping(struct client_core *core, struct client_destination *desti
     struct wire_frame *frame =
         wire_add(&builder, WIRE_FRAME_READ, (uint32_t)sizeof *frame + ping.length);
     struct wire_request *request = (struct wire_request *)(frame + 1);
-    frame->class = NO_CLASS;
+    frame->class = WIRE_PING_CLASS;
     *request = ping;
     memset(request + 1, 0, ping.key_bytes);
     wire_request_sign(request);

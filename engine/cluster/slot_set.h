@@ -23,4 +23,17 @@ static inline void slot_set_add(struct slot_set *set, uint16_t slot)
     set->bits[slot / 8] |= (uint8_t)(1u << slot % 8);
 }
 
+static inline void slot_set_flip(struct slot_set *set, uint16_t slot)
+{
+    set->bits[slot / 8] ^= (uint8_t)(1u << slot % 8);
+}
+
+static inline bool slot_set_is_empty(const struct slot_set *set)
+{
+    uint8_t any = 0;
+    for (unsigned i = 0; i < sizeof set->bits; i++)
+        any |= set->bits[i];
+    return any == 0;
+}
+
 #endif

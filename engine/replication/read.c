@@ -11,6 +11,7 @@
 #include "engine/replication/machine.h"
 #include "engine/replication/read_lease.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/knock.h"
 
 /*
  * For a tail that has not committed all that it held at the last change. In a read-only chain that
@@ -185,7 +186,8 @@ static __attribute__((noinline)) void read_any(
     if (refusal != TORC_STATUS_OK) {
         const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING ||
                             refusal == TORC_STATUS_TOO_FEW;
-
+        if (frame->class == WIRE_PING_CLASS && set->visits != NULL)
+            shared_note_visit(set->visits, client.address);
         vnode_refuse_frame(set, frame, client.address, refusal, delays ? VNODE_BUSY_DELAY_US : 0);
     } else if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL)) {
         COUNT(set->counters->reads_local);

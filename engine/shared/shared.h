@@ -14,6 +14,7 @@
 #include "engine/shared/lag.h"
 #include "engine/shared/publish.h"
 #include "engine/shared/samples.h"
+#include "engine/shared/visits.h"
 #include "engine/wire/lineage.h"
 #include "engine/wire/wire.h"
 
@@ -229,6 +230,7 @@ struct shared_worker {
     struct counters counters;
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;
+    struct shared_visits visits;
     struct account_refusals refusals;
     struct shared_samples samples;
     uint64_t disk_log_bytes; /* that the segments of its log take */

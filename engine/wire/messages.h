@@ -81,8 +81,8 @@ enum wire_packet_type {
     WIRE_PRESENT = 9, /* control to control: a node's identity */
     WIRE_ADMIN = 10,  /* anyone to a node's control: change something */
     WIRE_ANSWER = 11, /* the answer: never longer than its request */
-    /* Reserved, up to WHO: receivers refuse them. */
-    WIRE_KNOCK = 12,
+    WIRE_KNOCK = 12,  /* to a new member's worker: engine/wire/knock.h. wire_open refuses it */
+    /* Reserved: receivers refuse them. */
     WIRE_WELCOME = 13,
     WIRE_WHO = 14,
 };

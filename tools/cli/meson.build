@@ -38,7 +38,7 @@ torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   'server/belonging.c', 'server/form.c',
   'server/cmd_server.c', 'server/first.c', 'server/follow.c', 'server/former.c', 'server/join.c',
   'server/node_file.c', 'server/own_address.c', 'server/own_node.c', 'server/start_check.c',
-  'server/store_size.c', 'server/survival.c', 'server/systemd.c', 'server/yaml_text.c',
+  'server/ports.c', 'server/store_size.c', 'server/survival.c', 'server/systemd.c', 'server/yaml_text.c',
   # copies of a Redis
   'import/cmd_import.c', 'import/redis_groups.c', 'import/redis_link.c', 'import/redis_servers.c', 'import/redis_source.c', 'import/redis_url.c',
   # tables

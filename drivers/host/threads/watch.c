@@ -136,6 +136,7 @@ void *host_control_main(void *argument)
             host_data_dir_tick(node, now_ns);
             host_protect_tick(node, now_ns);
             host_addresses_tick(node, now_ns);
+            host_knocks_tick(node, now_ns);
             host_disk_watch(node);
             node_host_conditions(
                 node->engine, __atomic_load_n(&node->disk_conditions, __ATOMIC_RELAXED) |

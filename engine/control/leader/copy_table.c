@@ -356,7 +356,9 @@ bool copy_table_is_reported(struct membership *m, uint32_t partition, uint16_t s
     const struct peer *peer = peer_find(m, member->id);
     const bool is_on_disk =
         state_class_of(&m->state, partition)->durability == RING_DURABILITY_DISK && logs_count(m);
-    if ((!is_on_disk && member->workers == 1) || member->id == own_id(m))
+    /* G6: its first heartbeats also say whether it is to be held back. */
+    const bool has_news = is_on_disk || member->workers != 1 || m->unreached.is_tested;
+    if (!has_news || member->id == own_id(m))
         return true;
     return peer != NULL && peer->kept.incarnation == member->incarnation &&
            peer->kept.heartbeats == REPORT_HEARTBEATS;

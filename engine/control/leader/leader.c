@@ -64,6 +64,7 @@ void leader_heartbeat(
     }
     lag_note_heartbeat(m, slot, incarnation, heartbeat);
     clock_vote_note(m, slot, incarnation, heartbeat);
+    unreached_note(m, slot, heartbeat);
     lease_book_request(
         &m->leader.leases, slot, incarnation, heartbeat->serial, raft_round(m->consensus.raft));
 }

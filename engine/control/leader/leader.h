@@ -299,7 +299,8 @@ bool leave_is_noted(const struct membership *m, uint16_t slot);
 static inline bool member_is_usable(
     const struct membership *m, const struct state_member *members, uint16_t slot)
 {
-    return state_is_usable(&members[slot]) && !leave_is_noted(m, slot);
+    return state_is_usable(&members[slot]) && !leave_is_noted(m, slot) &&
+           !slot_set_has(&m->unreached.held, slot);
 }
 /* Proposes the steps that take stopping members out of their chains. True if it did. */
 bool leave_propose(struct membership *m);

@@ -69,7 +69,7 @@ uint64_t target_look_at_members(struct membership *m, const struct state_member 
             .rack = member->rack,
             .capacity =
                 member->state != STATE_FREE ? capacity_vnodes(m, i, first, CAPACITY_TARGET) : 0};
-        const uint64_t lacks = services_lacked(m, i) != NULL;
+        const uint64_t lacks = (services_lacked(m, i) != NULL) + 2u * unreached_has(m, i);
         const uint64_t one = out->state + 4u * out->rack + ((uint64_t)out->capacity << 18) +
                              ((uint64_t)member->id << 3);
         sum = mix(sum + lacks, one);
@@ -191,6 +191,7 @@ bool target_keep_what_stays(struct membership *m, struct plan_chain *target, pla
         keep_order(now, m->state.chain[p].leaver, &target[p]);
     }
     round->kept = 0;
+    unreached_spare_ends(m, class, target);
     return true;
 }
 

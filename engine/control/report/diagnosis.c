@@ -477,6 +477,7 @@ void diagnosis_update(struct membership *m)
     if (m->consensus.fault != FAULT_OUTDATED) /* it would call the real cluster the stranger */
         report_non_members(m);
     report_rival(m);
+    unreached_diagnose(m);
     digests_name(m);
     settings_diagnose(m);
     policy_diagnose(m);

@@ -603,6 +603,7 @@ void status_write(struct membership *m)
     text_format(&text, "node.ready %s\n", control_is_ready(m->control, NULL, 0) ? "yes" : "no");
     if (m->config.settings != NULL)
         text_format(&text, "node.configured %s\n", m->config.settings);
+    unreached_tell(m, &text);
     events_tell(m, &text);
     health_write(&m->control->facts, &text);
     m->status.bytes = (uint32_t)text.bytes;

@@ -223,7 +223,9 @@ static void ask_members(
         note_round_trip(status->json, node, id);
         if (node != NULL || code == -TORC_ETIMEDOUT)
             verdict_add_node(status->json, id, node);
-        if (node != NULL && status_number(member, "workers") > 1) {
+        /* A new member may be waiting for a ping, even at its only port. */
+        const bool awaits_ping = json_object_get(node, "node.unreached_ports") != NULL;
+        if (awaits_ping || (node != NULL && status_number(member, "workers") > 1)) {
             const uint16_t port =
                 client_silent_port(client, id, patience(timeout_ns, until_ns, left - (uint32_t)i));
             if (port != 0)

@@ -426,7 +426,7 @@ static void take_back(struct join *join)
 static bool carry_out(struct join *join)
 {
     struct server *server = join->server;
-    if (!start_node(join)) {
+    if (!start_node(join) || (can_follow(join) && !server_await_ports(server, join->client))) {
         if (join->has_added)
             take_back(join);
         return false;

@@ -238,13 +238,13 @@ static bool is_of_logs(const char *name)
     struct torc_disk_segment segment;
     uint32_t stream;
     return segment_parse(name, &stream, &segment) || fnmatch("span-*-*-*-*-*", name, 0) == 0 ||
-           fnmatch("[0-9]????.spare", name, 0) == 0 || cli_is_among("stopped stopped.new", name);
+           fnmatch("[0-9]????.spare", name, 0) == 0 ||
+           cli_is_among("stopped stopped.new members members.new unreached", name);
 }
 
 static bool has_only_own_files(struct server *server)
 {
-    static const char others[] = ". .. lost+found lock identity identity.new members members.new "
-                                 "unreached " DISCARDED;
+    static const char others[] = ". .. lost+found lock identity identity.new " DISCARDED;
     const bool may_have_logs = has_file(server, DIRECTORY_IDENTITY) || has_file(server, DISCARDED);
     char why[320] = "";
     DIR *folder = opendir(server->before.data_dir);

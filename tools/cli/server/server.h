@@ -8,6 +8,7 @@
  *   follow.c      waits for the copy   systemd.c      stops and starts torcd
  *   form.c        form                 belonging.c    ties the file to the node's cluster
  *   former.c      looks for a cluster that this server has belonged to; detect
+ *   ports.c       do other machines reach the node's ports?
  *   start_check.c could a node start with the new file?
  *   store_size.c  would this node shrink the cluster's store?
  *   survival.c    would the cluster survive one more failure?
@@ -133,6 +134,11 @@ bool server_form(struct server *server);
 void belonging_forbid_forming(struct server *server, uint32_t level);
 /* Records in the file which cluster the node belongs to, unless it has that record already. */
 void belonging_record(struct server *server, uint32_t generation, uint64_t epoch);
+
+/* ---- ports.c ---- */
+
+/* Call it once the node is up. Checks that other machines reach each of its ports. */
+bool server_await_ports(struct server *server, struct torc_client *client);
 
 /* ---- former.c ---- */
 

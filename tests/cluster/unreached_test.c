@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A new member is held back until its ports were reached from another machine (rule G6). The test
+ * plays the hosts, and so decides which knocks arrive. tests/packages/firewall.py has real
+ * firewalls.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "engine/node/reports.h"
+#include "engine/wire/knock.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/health.h"
+#include "tests/harness/upgrade.h"
+
+#define S       (1000 * TALE_MS)
+#define NEW     4u
+#define WORKERS 2u
+
+static unsigned heads_of(const struct world *world, unsigned id)
+{
+    const struct state *state = world_newest(world);
+    unsigned heads = 0;
+    for (uint32_t p = 0; p < state->places; p++)
+        heads += state_position(state, p, state_slot(state, id)) == 0;
+    return heads;
+}
+
+static unsigned replicas_of_new(const struct world *world)
+{
+    return state_replicas_of(world_newest(world), NEW - 1);
+}
+
+static void outlast_the_hold(struct world *world)
+{
+    for (unsigned ms = 0; ms < 20000; ms += 10) {
+        world_run(world, 10 * TALE_MS);
+        assert_int_equal(heads_of(world, NEW), 0);
+    }
+}
+
+static void start(struct world *world, unsigned id, bool has_mark)
+{
+    world_start(world, id);
+    node_test_ports(world_node(world, id), has_mark);
+}
+
+/* Returns a cluster of three, to which a fourth member was added. No knock has arrived. */
+static struct world *grown(struct world_config config)
+{
+    config.nodes = NEW;
+    config.members = NEW - 1;
+    config.workers = config.workers != 0 ? config.workers : WORKERS;
+    config.partitions = 8;
+    config.logs = true;
+    config.heartbeat_ns = 25 * TALE_MS;
+    config.lease_ns = 250 * TALE_MS;
+    struct world *world = world_create(&config);
+    for (unsigned id = 1; id < NEW; id++)
+        node_test_ports(world_node(world, id), false);
+    world_kill(world, NEW);
+    world_run(world, S);
+    const struct torc_addr at = world_address(NEW, 0);
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_ADD,
+                            .id = NEW,
+                            .ip = at.ip,
+                            .port = at.port,
+                            .workers = (uint16_t)config.workers});
+    start(world, NEW, false);
+    for (unsigned ms = 0; ms < 2000; ms += 2) {
+        world_run(world, 2 * TALE_MS);
+        assert_true(config.older != 0 || replicas_of_new(world) == 0);
+    }
+    return world;
+}
+
+static void knock(struct world *world, unsigned from_id, uint16_t worker)
+{
+    const struct wire_packet packet = wire_knock(worker);
+    const struct torc_addr from = {world_address(from_id, 0).ip, 50000};
+    world_send(world, from, world_address(NEW, worker), &packet, sizeof packet);
+    world_run(world, S);
+}
+
+static void a_new_member_is_no_head_until_all_its_ports_are_reached(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){0});
+    struct node_ports ports;
+    uint16_t slot = 0;
+    outlast_the_hold(world);
+    assert_int_not_equal(replicas_of_new(world), 0);
+    for (uint32_t p = 0; p < world_newest(world)->places; p++)
+        assert_int_not_equal(state_position(world_newest(world), p, NEW - 1), 2); /* the tail */
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, member_unreached);
+    assert_true(node_next_unreached(world_node(world, world_leader(world)), &slot, &ports));
+    assert_int_equal(ports.first.ip, world_address(NEW, 0).ip);
+    assert_int_equal(ports.count, WORKERS);
+    assert_false(node_next_unreached(world_node(world, world_leader(world)), &slot, &ports));
+    knock(world, 1, 0);
+    knock(world, NEW, 1); /* its own machine proves nothing */
+    assert_int_equal(heads_of(world, NEW), 0);
+    knock(world, 1, 1);
+    assert_int_equal(heads_of(world, NEW), 2);
+    assert_false(health_has(world, HEALTH_CLUSTER, CONDITION(member_unreached)));
+    world_destroy(world);
+}
+
+static void the_test_outlasts_restarts_and_spares_old_members(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){.class.durability = RING_DURABILITY_DISK});
+    outlast_the_hold(world);
+    for (unsigned id = 1; id <= NEW; id++) {
+        world_kill(world, id);
+        world_run(world, S);
+        start(world, id, id == NEW);
+        durable_whole(world);
+        world_run(world, S);
+        assert_int_equal(heads_of(world, NEW), 0);
+        assert_true(id == NEW || heads_of(world, id) != 0);
+    }
+    world_destroy(world);
+}
+
+static void a_single_replica_stays_where_clients_reach_it(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){.replicas = 1});
+    outlast_the_hold(world);
+    knock(world, 1, 0);
+    knock(world, 1, 1);
+    assert_int_equal(heads_of(world, NEW), 2);
+    world_destroy(world);
+}
+
+static void knocks_end_the_hold_at_once(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){.workers = 1});
+    knock(world, 1, 0);
+    assert_int_equal(heads_of(world, NEW), 2);
+    world_destroy(world);
+}
+
+static void nobody_is_tested_before_level_7(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){.older = 1, .older_level = LEVEL_0_6});
+    assert_int_equal(heads_of(world, NEW), 2);
+    world_destroy(world);
+}
+
+TEST_GROUP(unreached)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_member_is_no_head_until_all_its_ports_are_reached),
+        cmocka_unit_test(the_test_outlasts_restarts_and_spares_old_members),
+        cmocka_unit_test(a_single_replica_stays_where_clients_reach_it),
+        cmocka_unit_test(knocks_end_the_hold_at_once),
+        cmocka_unit_test(nobody_is_tested_before_level_7),
+    };
+    return GROUP_RUN(tests);
+}
