@@ -31,12 +31,15 @@
 #define PAUSED_ROUNDS   3u  /* in one pause */
 #define PAUSES_MAX      4u
 #define REWINDS_MAX     3u
-#define SHORT_BYTES     (UINT64_C(1) << 20)   /* of a round, after which the pause begins */
-#define REPLAYED_BYTES  (UINT64_C(256) << 20) /* of a round, beyond which no pause repeats it */
+#define SHORT_BYTES     (UINT64_C(1) << 20) /* of a round, after which the pause begins */
 #define RENEW_NS        (WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 3)
 #define QUIET_NS        UINT64_C(1000000000) /* in a pause, for the next END */
 #define QUIET_LOOK_NS   UINT64_C(5000000)
 #define BREAK_NS        UINT64_C(1000000000) /* between two pauses */
+
+#ifndef REPLAYED_BYTES                       /* a test sets less */
+#define REPLAYED_BYTES (UINT64_C(256) << 20) /* of a round, beyond which no pause repeats it */
+#endif
 
 /* How records get into the file. */
 enum route {

@@ -84,6 +84,8 @@ static void start(void)
     config = world_shipped_pair();
     config.protect = 0;
     config.partitions = PARTITIONS;
+    config.places = PARTITIONS + 1;
+    config.spare = 1;
     config.class.min_members = 2;
     config.class.kv_blocks = 8192;
     config.large_logs = true;
@@ -384,6 +386,71 @@ static void a_backup_completes_committed_transactions(void **unused)
     find_whole_transactions();
 }
 
+static bool is_tearing;      /* transactions tear each round, until they are paused */
+static uint16_t busy_bucket; /* gets a long value after each torn round; 0: none does */
+__typeof__(backup_counts_agree) real_agree __asm__("__real_backup_counts_agree"), torn_agree
+    __asm__("__wrap_backup_counts_agree");
+__typeof__(backup_pause) real_pause __asm__("__real_backup_pause"), noted_pause
+    __asm__("__wrap_backup_pause");
+
+bool torn_agree(const struct backup_counts *before, const struct backup_counts *after)
+{
+    if (!is_tearing)
+        return real_agree(before, after);
+    const struct torc_action change = {.verb = TORC_DO_PUT,
+        .bucket = busy_bucket,
+        .key = TORC_TEXT("busy"),
+        .value = caller_text(long_value(2 * REPLAYED_BYTES))};
+    const struct torc_list list = {.action = &change, .count = 1, .timeout_ns = 2 * S};
+    struct torc_acted acted = {0};
+    if (busy_bucket != 0 && torc_act(client, &list, &acted) != 0)
+        fail_msg("%s", torc_status_text(acted.status));
+    return false;
+}
+
+void noted_pause(struct torc_client *pausing, enum backup_pause step)
+{
+    is_tearing = false;
+    real_pause(pausing, step);
+}
+
+static bool backup_pauses_transactions(void)
+{
+    struct program_backup backup;
+    is_tearing = true;
+    if (!program_back_up(client, &job, &backup))
+        fail_msg("%s", job.message);
+    close(backup.file);
+    const bool has_paused = !is_tearing;
+    is_tearing = false;
+    busy_bucket = 0;
+    return has_paused;
+}
+
+static void a_long_replay_keeps_a_backup_from_pausing_transactions(void **unused)
+{
+    (void)unused;
+    assert_int_equal(put(key[6], long_value(2 * REPLAYED_BYTES)), OK);
+    leave_transactions();
+    lose_tail();
+    assert_false(backup_pauses_transactions());
+}
+
+static void changes_beside_a_read_only_partition_do_not_prevent_the_pause(void **unused)
+{
+    (void)unused;
+    const struct torc_bucket_info busy = {
+        .name = "busy", .partitions = 1, .replicas = 1, .memory = 8 * REPLAYED_BYTES};
+    struct torc_changed changed = {0};
+    leave_transactions();
+    lose_tail();
+    if (torc_client_bucket_change(client, TORC_BUCKET_CREATE, &busy, 0, 2 * S, &changed) != 0)
+        fail_msg("%s", changed.text);
+    world_run(world, S);
+    assert_int_equal(torc_client_bucket(client, busy.name, 2 * S, &busy_bucket), 0);
+    assert_true(backup_pauses_transactions());
+}
+
 static void a_wrong_cursor_in_a_replica_is_refused(void **unused)
 {
     (void)unused;
@@ -471,6 +538,8 @@ TEST_GROUP(in_doubt)
         TEST(a_backup_has_each_write_with_the_result_that_its_client_got),
         TEST(no_increment_builds_on_a_write_in_doubt),
         TEST(a_partition_without_memory_for_its_copy_is_a_gap),
+        TEST(a_long_replay_keeps_a_backup_from_pausing_transactions),
+        TEST(changes_beside_a_read_only_partition_do_not_prevent_the_pause),
         TEST(a_backup_completes_committed_transactions),
         TEST(a_wrong_cursor_in_a_replica_is_refused),
         TEST(a_sole_survivor_takes_writes_once_min_members_is_1),
