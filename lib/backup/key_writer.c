@@ -246,11 +246,13 @@ static void remove_instead(struct write_call *call, uint64_t version)
     delay(written->writer, call);
 }
 
-/* `removes`: the cache may have a part of the key, or one that it should have replaced. */
-static void leave_out(struct write_call *call, bool removes, uint64_t version)
+/* `may_exist`: the cache may have a key of that name. Parts that we have written never stay. */
+static void leave_out(struct write_call *call, bool may_exist, uint64_t version)
 {
-    call->written->is_kept = call->written->is_left_out = true;
-    if (removes && call->written->writer->dry_run == NULL)
+    struct written *written = call->written;
+    const bool removes = written->is_begun || (may_exist && written->writer->overwrites);
+    written->is_kept = written->is_left_out = true;
+    if (removes && written->writer->dry_run == NULL)
         remove_instead(call, version);
     else
         free_call(call);
@@ -305,7 +307,7 @@ static void call_ended(struct write_call *call, struct torc_result result)
         return;
     }
     if (result.status == TORC_STATUS_FULL && !written->is_left_out && may_leave_out(written)) {
-        leave_out(call, written->is_begun || written->condition != KEY_IF_MISSING, 0);
+        leave_out(call, true, 0);
         return;
     }
     /* A program has written the key that was to be removed, so it stays. */

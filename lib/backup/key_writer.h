@@ -14,8 +14,9 @@
  * A write that is FULL is repeated for some seconds, since its partition may be about to get
  * memory. The functions copy what they get. They return false once a key has failed.
  *
- * A key of a backup that a cache has no room for does not fail, but is left out. The key that it
- * should have replaced is removed, so that nobody reads the value that was to go.
+ * A key of a backup that a cache has no room for does not fail, but is left out. If the writer
+ * `overwrites`, the key that it should have replaced is removed, so that nobody reads the value
+ * that was to go.
  */
 #ifndef BACKUP_KEY_WRITER_H
 #define BACKUP_KEY_WRITER_H
@@ -44,6 +45,7 @@ struct key_writer {
     /* Not 0: the keys are of a backup, whose versions end here. A delete raises the versions of its
      * partition above that, so the caller must begin with one in each partition. */
     uint64_t used_up;
+    bool overwrites;              /* the user has asked for the cluster's keys to be replaced */
     enum key_condition condition; /* for the next key. Only buckets with actions can have one */
     struct key_claim claim;       /* likewise. A key with a claim is looked up first, too */
     struct backup_job *dry_run;   /* gets the notices of key_writer_try */

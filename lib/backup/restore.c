@@ -258,6 +258,7 @@ static bool put_all(struct restore *restore, struct backup_reader *reader)
 {
     struct restore_keys *keys = &restore->keys;
     restore->writer.used_up = used_up_version(restore);
+    restore->writer.overwrites = restore->job->options.overwrite;
     restore->logs =
         (struct restore_logs){.buckets = &restore->buckets, .condition = condition_of(restore)};
     restore->tables = restore_tables_survey(&restore->buckets, reader, &restore->writer);
@@ -326,7 +327,7 @@ bool restore_file(
     report->ended = restore->keys.expired;
     report->kept = restore->writer.kept;
     report->replaced = restore->writer.replaced;
-    report->left_out = restore->writer.left_out;
+    report->left_out = restore->buckets.left_out + restore->writer.left_out;
     report->fits &= report->left_out == 0;
     restore_caches_destroy(restore->caches);
     item_table_clear(&restore->logs.by_name);

@@ -34,6 +34,7 @@ struct restore_buckets {
     bool is_chosen[RING_BUCKETS_MAX];
     bool is_new[RING_BUCKETS_MAX];   /* in a dry run it does not exist, and its id is UINT16_MAX */
     bool is_roomy[RING_CLASSES_MAX]; /* the keys fit even beside those that they replace */
+    uint64_t left_out;               /* keys of the caches that there is no memory to create */
     struct lost_partitions lost;
 };
 
@@ -86,7 +87,8 @@ struct restore_target {
 };
 struct restore_target restore_target_of(const struct restore_buckets *buckets, uint32_t index);
 
-/* These check that no keys are in the way, and that other keys keep their memory. */
+/* These check that no keys are in the way, and that other keys keep their memory. A cache that
+ * there is no memory to create is no longer chosen afterwards. */
 bool restore_check_empty(const struct restore_buckets *buckets);
 bool restore_check_room(struct restore_buckets *buckets, struct backup_reader *reader);
 

@@ -29,7 +29,7 @@ static bool has_own_accounts(const struct account_table *live, const struct acco
     return false;
 }
 
-/* Gives an account the new ids of its buckets. False if all of them had been removed: without any
+/* Gives an account the new ids of its buckets. False if none of them exists: without any
  * it could use every bucket. */
 static bool renumber_buckets(const struct restore_buckets *buckets, struct account *account)
 {
@@ -38,7 +38,7 @@ static bool renumber_buckets(const struct restore_buckets *buckets, struct accou
     for (uint32_t i = 0; i < count; i++) {
         const uint16_t index = buckets->file->index[account->bucket[i]];
         account->bucket[i] = 0;
-        if (index != 0)
+        if (index != 0 && buckets->is_chosen[index - 1])
             account->bucket[account->buckets++] = buckets->id[index - 1];
     }
     return count == 0 || account->buckets != 0;
@@ -49,7 +49,8 @@ static bool restore_one(const struct restore_buckets *buckets, struct account *a
     struct backup_job *job = buckets->job;
     struct torc_changed result = {0};
     if (!renumber_buckets(buckets, account)) {
-        BACKUP_WARN(job, "account %s is not restored: its buckets had been removed", account->name);
+        BACKUP_WARN(job, "account %s is not restored: its buckets had been removed or left out",
+            account->name);
         return true;
     }
     const int code = restore_is_dry(job) ? 0

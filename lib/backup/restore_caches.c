@@ -207,6 +207,8 @@ bool restore_caches_claim(struct restore_caches *caches, struct torc_client *cli
     claim->room = NULL;
     if (cache == NULL || cache->partitions == 0) /* it is no cache, or was removed meanwhile */
         return true;
+    if (!restore_group_evicts(client_ring_table(client), cache->group)) /* it has become a store */
+        return true;
     if (!key_cost_of(key, caches->is_fine, &claim->cost))
         return false;
     if (cache->had_keys && key->type != TORC_TYPE_STRING && claim->cost.bytes >= PAGED_BYTES)

@@ -272,6 +272,7 @@ static struct thread *start_thread(const struct share *first)
     thread->job = backup_job_for_thread(first->job);
     thread->writer.timeout_ns = first->writer->timeout_ns;
     thread->writer.used_up = first->writer->used_up;
+    thread->writer.overwrites = first->writer->overwrites;
     thread->share =
         (struct share){.pass = first->pass, .job = &thread->job, .writer = &thread->writer};
     first->pass->running++;

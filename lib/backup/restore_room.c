@@ -2,7 +2,8 @@
  *
  * Checks before the first write that a restore fits beside the keys that the cluster has. Otherwise
  * programs would get FULL. A cache is never a reason to refuse: it gets the keys that it has room
- * for (restore_caches.h).
+ * for (restore_caches.h), and is not created if other keys would pay for its memory. A new bucket
+ * that does not evict is refused in that case, also if those keys are in a cache.
  *
  * One pass over the file adds up what the chosen keys would be charged, for each group of
  * partitions. If that fits even without counting the keys that they replace, the check ends.
@@ -54,6 +55,7 @@ struct demand {
 struct room {
     struct restore_buckets *buckets;
     struct restore_target target[RING_BUCKETS_MAX]; /* of each chosen bucket of the file */
+    uint64_t new_keys[RING_BUCKETS_MAX];            /* of those that get a new group */
     struct group group[RING_CLASSES_MAX];
     struct partition partition[RING_PLACES_MAX];
     struct restore_usage usage;
@@ -208,13 +210,17 @@ static bool add_key(void *context, const struct stored_key *stored)
         if (!backup_progress(buckets->job, 0, buckets->file->keys + 1, 0))
             return false;
     }
-    if (index == UINT32_MAX || room->target[index].has_new_group ||
+    if (index == UINT32_MAX ||
         !key_begins_with(stored->key, selection_prefix(&buckets->job->options)) ||
         (stored->expiry_ms != 0 && stored->expiry_ms <= room->now_ms) ||
         !lost_partitions_have(&buckets->lost, buckets->client, room->target[index].id, stored->key))
         return true;
 
     const struct restore_target *target = &room->target[index];
+    if (target->has_new_group) {
+        room->new_keys[index] += !room->looks_up;
+        return true;
+    }
     struct addition key = {.room = room,
         .group = &room->group[target->group],
         .version = stored->version,
@@ -234,14 +240,18 @@ static bool add_key(void *context, const struct stored_key *stored)
     return true; /* nobody can tell what the key of a service replaces */
 }
 
+static void clear_growth(struct room *room, struct group *group)
+{
+    memset(group->growth, 0, sizeof group->growth);
+    memset(group->unplaced, 0, sizeof group->unplaced);
+    for (uint32_t p = 0; p < group->class.partitions; p++)
+        memset(room->partition[group->class.first + p].growth, 0, sizeof group->growth);
+}
+
 static bool add_keys(struct room *room, struct backup_reader *reader)
 {
-    for (struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
-        memset(group->growth, 0, sizeof group->growth);
-        memset(group->unplaced, 0, sizeof group->unplaced);
-        for (uint32_t p = 0; p < group->class.partitions; p++)
-            memset(room->partition[group->class.first + p].growth, 0, sizeof group->growth);
-    }
+    for (struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++)
+        clear_growth(room, group);
     const bool fine = backup_each_key(reader, add_key, room);
     await_calls(room);
     return fine && !room->has_failed_look;
@@ -336,9 +346,7 @@ static struct demand find_shortage(const struct room *room, enum outlook outlook
     for (const struct group *group = room->group; group < room->group + RING_CLASSES_MAX; group++) {
         if (group->name == NULL || group->usage.quota == 0) /* a service may report no usage */
             continue;
-        if (!takes_all_keys(room, group))
-            continue;
-        const struct demand demand = demand_on(room, group, outlook);
+        const struct demand demand = demand_on(room, group, group->evicts ? EXPECTED : outlook);
         if (demand.needed > demand.available && !has_other_keys(shortage.group))
             shortage = demand;
     }
@@ -357,6 +365,11 @@ static bool report_shortage(const struct room *room, const struct demand *shorta
         "%sbucket %s needs about %.1f %s, but only %.1f %s are available",
         shortage->is_of_partition ? "a partition of " : "", shortage->group->name,
         (double)shortage->needed / unit, unit_name, (double)shortage->available / unit, unit_name);
+    if (refuses && shortage->group->evicts)
+        return BACKUP_FAIL(job, TORC_EREFUSED,
+            "the restore does not fit: its new buckets take their memory from bucket default, "
+            "whose keys would be evicted. Nothing was changed: create them first with torc bucket "
+            "create, or add memory. --force accepts the risk");
     if (refuses)
         return BACKUP_FAIL(job, TORC_EREFUSED,
             "the restore does not fit: %s, so writes of other keys would be refused. Nothing was "
@@ -367,29 +380,24 @@ static bool report_shortage(const struct room *room, const struct demand *shorta
     return true;
 }
 
-/* A new bucket takes its memory from group 0 even if that is a cache, and has to evict for it. */
-static void report_shrinking(const struct room *room)
-{
-    const struct group *first = &room->group[0];
-    if (takes_all_keys(room, first) || first->usage.keys == 0 ||
-        (uint64_t)cost_of_new_groups(room) <= restore_rest(quota_of(first), first->usage.bytes))
-        return;
-    room->buckets->report->fits = false;
-    BACKUP_WARN(room->buckets->job,
-        "the new buckets take their memory from bucket default, which evicts keys for it");
-}
-
 /* ---- the whole ---- */
 
 static void find_groups(struct room *room)
 {
-    const struct restore_buckets *buckets = room->buckets;
-    const struct ring *ring = client_ring_table(buckets->client);
+    const struct ring *ring = client_ring_table(room->buckets->client);
     room->is_fine = ring->level >= LEVEL_0_3;
     for (uint32_t i = 0; i < ring->classes; i++) {
         room->group[i].class = ring->class[i];
         room->group[i].evicts = restore_group_evicts(ring, i);
     }
+}
+
+static void find_targets(struct room *room)
+{
+    const struct restore_buckets *buckets = room->buckets;
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++)
+        room->group[i].name = NULL;
+    memset(room->target, 0, sizeof room->target);
     for (uint32_t i = buckets->file->buckets; i-- > 0;) {
         if (!buckets->is_chosen[i])
             continue;
@@ -398,12 +406,51 @@ static void find_groups(struct room *room)
     }
 }
 
+/* Returns the shortage for which the restore is refused. Its group is NULL if there is none. */
+static struct demand find_refusal(const struct room *room)
+{
+    const struct backup_job *job = room->buckets->job;
+    const struct demand demand =
+        find_shortage(room, job->options.into != NULL ? EXPECTED : AT_BEST);
+    return has_other_keys(demand.group) && !restore_is_forced(job) ? demand : (struct demand){0};
+}
+
+/* If group 0 is short, the restore first does without the caches that would take memory from it. */
+static bool decide(struct room *room)
+{
+    struct restore_buckets *buckets = room->buckets;
+    const struct backup_summary *file = buckets->file;
+    bool is_left_out[RING_BUCKETS_MAX] = {false};
+    buckets->report->fits = find_shortage(room, EXPECTED).group == NULL;
+    if (find_refusal(room).group == &room->group[0]) {
+        for (uint32_t i = 0; i < file->buckets; i++) {
+            is_left_out[i] = room->target[i].has_new_group && file->bucket[i].eviction != 0;
+            buckets->is_chosen[i] &= !is_left_out[i];
+        }
+        find_targets(room);
+    }
+    const struct demand refusal = find_refusal(room), shortage = find_shortage(room, EXPECTED);
+    if (refusal.group != NULL)
+        return report_shortage(room, &refusal, true);
+    for (uint32_t i = 0; i < file->buckets; i++) {
+        if (!is_left_out[i])
+            continue;
+        buckets->left_out += room->new_keys[i];
+        BACKUP_WARN(buckets->job,
+            "the cache %s is not created, since other keys need its memory: create it with torc "
+            "bucket create and a smaller --memory, and restore it with --bucket",
+            file->bucket[i].name);
+    }
+    return shortage.group == NULL || report_shortage(room, &shortage, false);
+}
+
 static bool check(struct room *room, struct backup_reader *reader)
 {
     const struct restore_buckets *buckets = room->buckets;
     const struct torc_backup_options *options = &buckets->job->options;
     bool has_keys = false;
     find_groups(room);
+    find_targets(room);
     if (!read_usage(room)) {
         BACKUP_WARN(buckets->job, "it is not known whether the restore fits: that check needs the "
                                   "admin right, and an answer from each node that is up");
@@ -420,6 +467,8 @@ static bool check(struct room *room, struct backup_reader *reader)
             continue;
         const struct demand demand = demand_on(room, &room->group[i], EXPECTED);
         room->buckets->is_roomy[i] = demand.needed <= demand.available;
+        if (!takes_all_keys(room, &room->group[i])) /* only new groups can cost it a key */
+            clear_growth(room, &room->group[i]);
     }
     room->looks_up = (options->overwrite || selection_spares_keys(options)) &&
                      has_other_keys(find_shortage(room, EXPECTED).group);
@@ -427,19 +476,12 @@ static bool check(struct room *room, struct backup_reader *reader)
         return false;
 
     const uint64_t until_ns = client_deadline(RESTORE_SETTLE_NS);
-    struct demand shortage;
     for (;; client_pause(buckets->client, ASK_AGAIN_NS, until_ns)) {
         (void)read_usage(room); /* else the earlier figures count */
-        shortage = find_shortage(room, EXPECTED);
-        if (!has_other_keys(shortage.group) || client_now_ns() >= until_ns)
+        if (!has_other_keys(find_shortage(room, EXPECTED).group) || client_now_ns() >= until_ns)
             break;
     }
-    buckets->report->fits = shortage.group == NULL;
-    const struct demand decisive = options->into != NULL ? shortage : find_shortage(room, AT_BEST);
-    if (has_other_keys(decisive.group) && !restore_is_forced(buckets->job))
-        return report_shortage(room, &decisive, true);
-    report_shrinking(room);
-    return shortage.group == NULL || report_shortage(room, &shortage, false);
+    return decide(room);
 }
 
 bool restore_check_room(struct restore_buckets *buckets, struct backup_reader *reader)

@@ -3,6 +3,7 @@
  * Restores into a cluster that has keys: what is chosen comes back, and all else stays. Also full
  * streams, whose groups take a path of their own.
  */
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/groups.h"
+#include "lib/backup/backup_counts.h"
 #include "lib/backup/key_writer.h"
 #include "lib/backup/restore_tables.h"
 #include "lib/client/client_host.h"
@@ -759,7 +761,7 @@ static bool fill_once(void *is_filled, uint64_t done, uint64_t all, uint64_t key
     return true;
 }
 
-static void a_cache_that_fills_meanwhile_keeps_its_keys(void **state)
+static void a_cache_that_fills_before_the_writes_keeps_its_keys(void **state)
 {
     (void)state;
     bool is_filled = false;
@@ -771,6 +773,143 @@ static void a_cache_that_fills_meanwhile_keeps_its_keys(void **state)
     assert_true(is_filled && report.left_out != 0 && report.keys > 400);
     assert_int_equal(count_present("live:", 400), 400);
     assert_int_equal(count_present("page:", 800), report.keys);
+}
+
+/* True for a report of written keys. The check of the file reports its keys beside its bytes. */
+static bool is_writing(uint64_t done, uint64_t keys)
+{
+    return keys != 0 && done == keys;
+}
+
+static bool fill_while_writing(void *is_filled, uint64_t done, uint64_t all, uint64_t keys)
+{
+    return !is_writing(done, keys) || fill_once(is_filled, done, all, keys);
+}
+
+/* The nodes' figures lack the writes that are on their way, so these can still evict a key each. */
+static void a_cache_that_fills_during_the_writes_gets_fewer_keys(void **state)
+{
+    (void)state;
+    const unsigned in_flight = 64;
+    bool is_filled = false;
+    create_cache(1, 1000000);
+    put_many("page:", 0, 800, 1000);
+    back_up();
+    put_many("page:", 0, 800, 0);
+    RESTORE(.flags = TORC_RESTORE_MISSING, .progress = fill_while_writing, .context = &is_filled);
+    assert_true(is_filled && report.left_out != 0 && report.keys > 400);
+    assert_in_range(count_present("live:", 400), 400 - in_flight, 400);
+}
+
+static void change_bucket(enum torc_bucket_verb verb, struct torc_bucket_info wanted)
+{
+    const uint32_t fields = (verb == TORC_BUCKET_CHANGE ? TORC_BUCKET_EVICTION : 0u) |
+                            (wanted.memory != 0 ? TORC_BUCKET_MEMORY : 0u);
+    assert_int_equal(torc_client_bucket_change(
+                         client, verb, &wanted, fields, TIMEOUT_NS, &(struct torc_changed){0}),
+        0);
+    world_run(world, 3000 * MS);
+    backup_renew_ring(client, TIMEOUT_NS);
+}
+
+/* Backs up a bucket with ten keys and a quarter of the memory, and removes it. */
+static void lose_large_bucket(enum torc_eviction eviction)
+{
+    create_bucket((struct torc_bucket_info){
+        .name = "lost", .partitions = 1, .memory = 250 * thousandth(), .eviction = eviction});
+    put_many("a:", 0, 10, 1);
+    back_up();
+    change_bucket(TORC_BUCKET_REMOVE, (struct torc_bucket_info){.name = "lost"});
+    bucket = 0;
+}
+
+static unsigned fill_default_as_cache(void)
+{
+    change_bucket(TORC_BUCKET_CHANGE,
+        (struct torc_bucket_info){.name = "default", .eviction = TORC_EVICTION_BY_AGE});
+    put_many("live:", 0, 1100, thousandth());
+    return count_present("live:", 1100);
+}
+
+static void a_new_store_evicts_nothing_from_default(void **state)
+{
+    (void)state;
+    lose_large_bucket(TORC_EVICTION_NONE);
+    const unsigned live = fill_default_as_cache();
+    REFUSED("would be evicted", .flags = TORC_RESTORE_MISSING);
+    assert_int_equal(count_present("live:", 1100), live);
+    RESTORE(.flags = TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
+    assert_int_equal(report.keys, 10);
+}
+
+static void a_new_cache_evicts_nothing_from_default(void **state)
+{
+    (void)state;
+    lose_large_bucket(TORC_EVICTION_BY_AGE);
+    const unsigned live = fill_default_as_cache();
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    world_run(world, 2000 * MS);
+    assert_int_equal(count_present("live:", 1100), live);
+    assert_true(report.left_out == 10 && !report.fits && world_ring(world)->buckets == 1);
+}
+
+static void a_cache_that_cannot_be_created_fails_no_restore(void **state)
+{
+    (void)state;
+    put("order", 1);
+    lose_large_bucket(TORC_EVICTION_BY_AGE);
+    MUST("order", TORC_DO_DELETE);
+    put_many("live:", 0, 890, thousandth());
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    assert_true(report.keys == 1 && report.left_out == 10 && length("order") == 1);
+}
+
+static void a_stale_key_stays_if_its_successor_is_left_out(void **state)
+{
+    (void)state;
+    static const char value[200000];
+    const struct key_claim claims[] = {
+        {.room = &(_Atomic uint64_t){0}, .cost.bytes = sizeof value}, {0}};
+    create_cache(1, 100000);
+    put("stale", 1);
+    const struct stored_key newer = {.bucket = bucket,
+        .key = TORC_TEXT("stale"),
+        .value = {value, sizeof value},
+        .version = UINT32_MAX};
+    for (size_t i = 0; i < 2; i++) { /* the second one meets FULL */
+        struct key_writer *writer = calloc(1, sizeof *writer);
+        assert_non_null(writer);
+        writer->client = client;
+        writer->timeout_ns = TIMEOUT_NS;
+        writer->used_up = 1;
+        writer->condition = KEY_IF_OLDER;
+        writer->claim = claims[i];
+        assert_true(key_writer_put(writer, &newer) && key_writer_settle(writer));
+        assert_true(writer->left_out == 1 && length("stale") == 1);
+        free(writer);
+    }
+}
+
+static bool stop_evicting(void *is_done, uint64_t done, uint64_t all, uint64_t keys)
+{
+    (void)all;
+    if (is_writing(done, keys) && !*(bool *)is_done) {
+        *(bool *)is_done = true;
+        change_bucket(
+            TORC_BUCKET_CHANGE, (struct torc_bucket_info){.name = "cache", .memory = 1500000});
+    }
+    return true;
+}
+
+static void a_cache_that_becomes_a_store_has_no_key_left_out(void **state)
+{
+    (void)state;
+    bool is_done = false;
+    put_many("page:", 0, 1000, 1000);
+    back_up();
+    create_cache(1, 900000);
+    RESTORE(.into = "cache", .progress = stop_evicting, .context = &is_done);
+    assert_true(is_done && report.keys == 1000 && report.left_out == 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -805,7 +944,13 @@ TEST_GROUP(selective_restore)
         TEST(a_cache_with_many_partitions_keeps_its_keys),
         TEST(a_value_that_was_to_be_replaced_does_not_stay),
         TEST(a_key_that_exceeds_its_cache_is_left_out),
-        TEST(a_cache_that_fills_meanwhile_keeps_its_keys),
+        TEST(a_cache_that_fills_before_the_writes_keeps_its_keys),
+        TEST(a_cache_that_fills_during_the_writes_gets_fewer_keys),
+        TEST(a_new_store_evicts_nothing_from_default),
+        TEST(a_new_cache_evicts_nothing_from_default),
+        TEST(a_cache_that_cannot_be_created_fails_no_restore),
+        TEST(a_stale_key_stays_if_its_successor_is_left_out),
+        TEST(a_cache_that_becomes_a_store_has_no_key_left_out),
     };
     return GROUP_RUN(tests);
 }
