@@ -868,8 +868,8 @@ static void a_stale_key_stays_if_its_successor_is_left_out(void **state)
 {
     (void)state;
     static const char value[200000];
-    const struct key_claim claims[] = {
-        {.room = &(_Atomic uint64_t){0}, .cost.bytes = sizeof value}, {0}};
+    static _Atomic uint64_t no_room;
+    const struct key_claim claims[] = {{.room = &no_room, .cost.bytes = sizeof value}, {0}};
     create_cache(1, 100000);
     put("stale", 1);
     const struct stored_key newer = {.bucket = bucket,
