@@ -36,7 +36,8 @@ static uint64_t head_incarnation(const struct ring *ring, uint32_t place)
 static bool head_knows_former_log(
     const struct ring *former, uint32_t former_place, const struct ring *ring, uint32_t place)
 {
-    return ring->level >= LEVEL_0_7 && ring_class_of(ring, place)->min_members <= 2 &&
+    return ring->level >= LEVEL_0_7 && ring_class_of(former, former_place)->min_members <= 2 &&
+           ring_class_of(ring, place)->min_members <= 2 &&
            head_incarnation(ring, place) == head_incarnation(former, former_place);
 }
 

@@ -171,7 +171,7 @@ static inline bool client_is_chosen(struct client_choice choice, const void *con
 }
 
 /*
- * Cancels calls, and returns how many it has found. The next step ends them with status STOPPED,
+ * Cancels calls, and returns how many it has found. They end with status STOPPED by the next step,
  * but a write only once it is certain never to take effect (rule S7). Until then the write goes on,
  * and may end as any other does. done() may call this.
  */

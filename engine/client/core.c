@@ -357,6 +357,8 @@ void client_core_step(struct client_core *core, struct torc_burst *burst)
     if (TORC_UNLIKELY(core->ring_whole))
         client_ring_adopt(core);
     client_timers(core);
+    if (TORC_UNLIKELY(core->has_cancelled)) /* by a callback: its calls must not be sent below */
+        client_end_cancelled(core);
     if (core->ready_sessions != 0)
         client_dispatch_sessions(core);
     if (core->large_freed)

@@ -447,15 +447,17 @@ int torc_client_settle(struct torc_client *client, uint64_t timeout_ns);
 
 /*
  * Cancels all calls in flight that were submitted with this `context`: calls on keys, scans,
- * batches and commits. Each still ends with its callback, in a later poll, so keep its key and
- * value until then. A callback may call this function. Since release 0.7.0.
+ * batches and commits. Each still ends with its callback, during a poll, so keep its key and value
+ * until then. A callback may call this function. Since release 0.7.0.
  *
- * A read ends in the next poll, with status STOPPED. A write ends as REFUSED with that status once
- * it is certain never to take effect. That is so if it was not sent yet, or if a read-only
- * partition has refused it and it cannot be in the log of a former head. Any other write may still
- * be on its way, so the client keeps sending it to learn its outcome. It then ends as if you had
- * not cancelled it, at its deadline at the latest, but it does not wait for a locked key, and a
- * batch makes no further attempt.
+ * A call that the cancellation ends has the status STOPPED:
+ *   - A read ends by the next poll, as UNKNOWN or REFUSED.
+ *   - A write ends as REFUSED once it is certain never to take effect. That is so if it was not
+ *     sent yet, if its key turns out to be locked, or if its partition has refused it for lack of
+ *     replicas and cannot have received it before.
+ *
+ * Any other write may still be on its way, so the client keeps sending it to learn its outcome. It
+ * can then end as DONE, or as UNKNOWN at its deadline. A batch makes no further attempt.
  *
  * The function looks at every call in flight. To cancel many at once, give them the same context.
  * Returns 0, or -TORC_ENOTFOUND if no such call is in flight.

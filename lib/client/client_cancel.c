@@ -38,5 +38,6 @@ int torc_client_cancel(struct torc_client *client, const void *context)
     struct wanted wanted = {.client = client, .context = context};
     (void)client_guard(client, cancel, &wanted);
     client->wake_ns = 0;
+    client->has_cancelled |= wanted.found != 0;
     return wanted.found != 0 ? 0 : -TORC_ENOTFOUND;
 }

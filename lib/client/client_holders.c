@@ -117,8 +117,8 @@ void client_holders_note(void *context, const struct client_held *held)
 const char *torc_client_status_text(const struct torc_client *client, int status)
 {
     const struct client_holders *holders = client != NULL ? client->holders : NULL;
-    if (status == TORC_STATUS_STOPPED && client != NULL && !client->is_closed &&
-        client->failure[0] == 0)
+    if (status == TORC_STATUS_STOPPED && client != NULL && client->has_cancelled &&
+        !client->is_closed && client->failure[0] == 0)
         return "the call was cancelled";
     return status == TORC_STATUS_HELD && holders != NULL && *holders->text != 0
                ? holders->text

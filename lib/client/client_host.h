@@ -94,6 +94,7 @@ struct torc_client {
     uint64_t process;            /* client_process of the one that made the client */
     uint64_t valid_in;           /* the same; CLIENT_NOWHERE: the client must be renewed first */
     bool is_closed;              /* from a callback: it is stopped after this turn */
+    bool has_cancelled;          /* torc_client_cancel has ever found a call */
     uint64_t refresh_ns;         /* when to look for a newer ring, */
     uint64_t refresh_calls;      /* unless counters.calls is still this */
     uint64_t seeds_ns;           /* when client_seeds_follow is due */

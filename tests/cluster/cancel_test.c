@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/core.h"
 #include "engine/client/tx/txn_state.h"
 #include "engine/node/internal.h"
+#include "engine/replication/session/session_table.h"
 #include "engine/wire/level.h"
 #include "tests/harness/group.h"
 #include "tests/harness/pages.h"
@@ -338,6 +340,81 @@ static void a_call_that_was_not_sent_ends_without_a_packet(void **state)
     finish(program);
 }
 
+static void submit_and_cancel_next(void *context, const struct client_result *result)
+{
+    struct task *task = context, *next = task + 1;
+    was_read(task, result);
+    next->is_busy = true;
+    submit(next, (struct client_call){.operation = WIRE_OP_DELETE, .done = written});
+    assert_int_equal(
+        client_core_cancel(task->program->core, (struct client_choice){.wanted = next}), 1);
+}
+
+/* The step that runs a callback goes on to send what that has submitted. */
+static void a_write_that_a_callback_cancels_is_not_sent(void **state)
+{
+    struct program *program = start(1, 1, LEVEL_MAX);
+    struct task *task = program->task;
+    (void)state;
+    task->is_busy = true;
+    submit(task, (struct client_call){.operation = WIRE_OP_GET, .done = submit_and_cancel_next});
+    wake(program);
+    await(task, TORC_DONE, PATIENCE_NS);
+    await(task + 1, TORC_REFUSED, PATIENCE_NS);
+    check_key(task + 1);
+    finish(program);
+}
+
+static void was_locked(void *context, const struct torc_acted *result)
+{
+    end(context, result->outcome, result->status);
+}
+
+/* Returns a transaction that has locked the task's key. */
+static struct torc_transaction *lock_key(struct task *task, struct torc_tx_attempts *attempts)
+{
+    struct client_acts *acts = &task->program->acts;
+    const struct torc_action get = {.verb = TORC_DO_GET, .key = {task->key, 1}};
+    const struct client_list_call call = {.list = {.action = &get, .count = 1},
+        .deadline_ns = UINT64_MAX,
+        .done = was_locked,
+        .context = task};
+    struct torc_transaction *tx = txn_begin(acts, acts->memory);
+    txn_allow_open(tx, attempts);
+    tx->opens = task->is_busy = true;
+    assert_int_equal(txn_act(tx, &call), 0);
+    wake(task->program);
+    await(task, TORC_DONE, PATIENCE_NS);
+    return tx;
+}
+
+/* It is cancelled while its first try is in flight, or between two later ones. */
+static void a_write_does_not_wait_for_a_locked_key(void **state)
+{
+    struct program *program = start(1, 2, LEVEL_MAX);
+    struct task *task = program->task;
+    struct torc_tx_attempts attempts = {0};
+    struct torc_transaction *tx = lock_key(task, &attempts);
+    (void)state;
+    for (unsigned i = 0; i < 2 * KINDS; i++) {
+        program->holds_back = i < KINDS ? 100 : 0;
+        begin_write(task, (enum kind)(i % KINDS));
+        world_run(program->world, i < KINDS ? MS : 30 * MS);
+        program->holds_back = 0;
+        cancel(task);
+        await(task, TORC_REFUSED, 300 * MS);
+        assert_int_equal(task->status, TORC_STATUS_STOPPED);
+    }
+    txn_rollback(tx);
+    wake(program);
+    world_run(program->world, 50 * MS);
+    replay_all(program);
+    check_key(task);
+    begin_write(task, PUT);
+    await(task, TORC_DONE, PATIENCE_NS);
+    finish(program);
+}
+
 static void a_read_ends_without_its_answer(void **state)
 {
     struct program *program = start(1, 1, LEVEL_MAX);
@@ -405,6 +482,20 @@ static void an_old_ring_holds_a_write_only_below_level_7(void **state)
     }
 }
 
+/* The operator has lowered min_members since the ring that the client had. */
+static void an_old_ring_with_min_members_3_holds_a_write(void **state)
+{
+    struct program *program = start(1, 1, LEVEL_MAX);
+    (void)state;
+    program->core->ring->class[0].min_members = 3;
+    lose_node(program, tail_id(program));
+    begin_write(program->task, PUT);
+    world_run(program->world, 100 * MS);
+    cancel_leaves_it(program->task);
+    assert_int_equal(program->core->ring->class[0].min_members, 2);
+    finish(program);
+}
+
 static void a_write_that_a_former_head_may_have_is_settled(void **state)
 {
     struct program *program = start(1, 1, LEVEL_MAX);
@@ -456,6 +547,26 @@ static void a_head_does_not_refuse_what_is_in_its_log(void **state)
     lose_node(program, tail);
     session_forget_in_flight(head->sessions, vnode_find(head, 0, 0));
     session_overlooked(head->sessions, vnode_find(head, 0, 0));
+    cancel(program->task);
+    world_run(program->world, 2000 * MS);
+    assert_true(program->task->is_busy);
+    regain_node(program, tail);
+    await(program->task, TORC_DONE, PATIENCE_NS);
+    finish(program);
+}
+
+/* A write can be in the log twice. The test acts as if an earlier entry of it had been deferred. */
+static void a_head_does_not_refuse_the_twin_of_a_deferred_entry(void **state)
+{
+    struct program *program = start(1, 1, LEVEL_MAX);
+    struct vnode_set *head = &world_node(program->world, head_id(program))->worker[0]->vnodes;
+    const struct client_session *own = &program->core->sessions[0];
+    const unsigned tail = tail_id(program);
+    (void)state;
+    begin_write(program->task, PUT);
+    lose_node(program, tail);
+    session_deferred(head->sessions, session_find(head->sessions, vnode_find(head, 0, 0), &own->id),
+        own->lowest);
     cancel(program->task);
     world_run(program->world, 2000 * MS);
     assert_true(program->task->is_busy);
@@ -520,13 +631,17 @@ TEST_GROUP(cancel)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_call_that_was_not_sent_ends_without_a_packet),
+        cmocka_unit_test(a_write_that_a_callback_cancels_is_not_sent),
+        cmocka_unit_test(a_write_does_not_wait_for_a_locked_key),
         cmocka_unit_test(a_read_ends_without_its_answer),
         cmocka_unit_test(a_read_only_pair_ends_a_write_for_good),
         cmocka_unit_test(a_write_ends_with_the_refusal_that_follows_its_cancellation),
         cmocka_unit_test(an_old_ring_holds_a_write_only_below_level_7),
+        cmocka_unit_test(an_old_ring_with_min_members_3_holds_a_write),
         cmocka_unit_test(a_write_that_a_former_head_may_have_is_settled),
         cmocka_unit_test(a_duplicate_may_follow_any_other_refusal),
         cmocka_unit_test(a_head_does_not_refuse_what_is_in_its_log),
+        cmocka_unit_test(a_head_does_not_refuse_the_twin_of_a_deferred_entry),
         cmocka_unit_test(only_writes_that_were_done_are_ever_read),
     };
     return GROUP_RUN(tests);

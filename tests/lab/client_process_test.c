@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include <torc/account.h>
+#include <torc/scan.h>
 #include <torc/watch.h>
 
 #include "engine/client/core.h"
@@ -201,6 +202,10 @@ static void calls_are_cancelled_by_their_context(void **state)
     struct cancelling sent = {.client = client}, unsent = {.client = client, .next = &sent};
     assert_int_equal(torc_client_cancel(NULL, &sent), -TORC_EINVAL);
     assert_int_equal(torc_client_cancel(client, &sent), -TORC_ENOTFOUND);
+    assert_int_equal(torc_client_cancel(client, NULL), -TORC_ENOTFOUND);
+    /* A log that is closed also ends its calls as STOPPED. */
+    assert_string_equal(torc_client_status_text(client, TORC_STATUS_STOPPED),
+        torc_status_text(TORC_STATUS_STOPPED));
     pause_nodes();
     assert_int_equal(torc_client_add(client, "cancelled", 9, 1, LONG_NS, count_end, &sent), 0);
     assert_int_equal(torc_client_get(client, "cancelled", 9, LONG_NS, count_end, &sent), 0);
@@ -221,6 +226,36 @@ static void calls_are_cancelled_by_their_context(void **state)
         torc_client_poll(client, LONG_NS);
     assert_int_equal(sent.ended[TORC_DONE], 1);
     assert_int_equal(add(client, "cancelled", 1), 3);
+    torc_client_close(client);
+}
+
+static void count_piece(void *context, const struct torc_scanned *piece)
+{
+    count_end(context, &piece->result);
+}
+
+static void scans_are_cancelled(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("scanned", 8);
+    struct cancelling scans = {.client = client};
+    const struct torc_scan scan[] = {
+        {.timeout_ns = LONG_NS}, {.frozen = true, .records = true, .timeout_ns = LONG_NS}};
+    pause_nodes();
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(torc_client_scan(client, &scan[i % 2], count_piece, &scans), 0);
+        if (i < 2)
+            assert_int_equal(torc_client_poll(client, 0), 0);
+    }
+    assert_int_equal(torc_client_cancel(client, &scans), 0);
+    assert_int_equal(torc_client_poll(client, 0), 4);
+    assert_int_equal(scans.ended[TORC_OUTCOME_UNKNOWN], 2);
+    assert_int_equal(scans.ended[TORC_REFUSED], 2);
+    resume_nodes();
+    assert_int_equal(torc_client_scan(client, &scan[0], count_piece, &scans), 0);
+    while (torc_client_pending(client) > 0)
+        torc_client_poll(client, LONG_NS);
+    assert_int_equal(scans.ended[TORC_DONE], 1);
     torc_client_close(client);
 }
 
@@ -512,6 +547,7 @@ int main(void)
         cmocka_unit_test(another_call_gives_an_unknown_write_up),
         cmocka_unit_test(a_callback_settles_its_write),
         cmocka_unit_test(calls_are_cancelled_by_their_context),
+        cmocka_unit_test(scans_are_cancelled),
         cmocka_unit_test(options_of_a_later_release_are_refused),
         cmocka_unit_test(children_are_new_clients_and_leave_the_parent_alone),
         cmocka_unit_test(a_failed_assertion_ends_calls_and_not_the_program),

@@ -175,7 +175,7 @@ bool session_leave(
 /* Forgets the vnode's requests in flight, and counts its sessions as used now. Call it when
  * the chain of a head changes. */
 void session_forget_in_flight(struct session_table *table, uint32_t vnode);
-/* Notes that a request in the head's log counts as new, since its session has no window. */
+/* Notes that a request in the head's log may count as new, as when its session has no window. */
 void session_overlooked(struct session_table *table, uint32_t vnode);
 /* True if that has happened since session_forget_in_flight. */
 bool session_may_overlook(const struct session_table *table, uint32_t vnode);

@@ -110,6 +110,7 @@ bool session_may_overlook(const struct session_table *table, uint32_t vnode)
 
 void session_deferred(struct session_table *table, struct session *session, uint64_t number)
 {
+    session_overlooked(table, session->first / table->stride); /* it may be in the log twice */
     if (number >= session_span_lowest(session->appended) &&
         number <= session_span_highest(session->appended))
         *session_skipped_slot(table, session, number) = session_skipped_mark(number);
