@@ -20,7 +20,6 @@ from pathlib import Path
 TORCD, TORC = sys.argv[1:]
 PACKAGED = (Path(__file__).resolve().parents[2] / "debian/torc.yaml").read_text().replace("http:", "#http:")
 FIRST = PACKAGED.replace("name: torc", "name: '007'\n  lease: 1s\n  sessions: 32").replace(": auto\n", ": 8\n")
-FIRST = FIRST.replace("640MiB", "600MiB")  # with its few partitions, it has as much for keys as the others
 SEED = "127.0.1.1"
 PATIENCE_S = 120
 
@@ -163,6 +162,7 @@ def mistakes_change_nothing(first: Server, second: Server) -> None:
     second.is_refused("such as 48GiB", "--memory", "1GiB, kv: 1", status=2)
     second.is_refused("would shrink from", "--memory", "400MiB")
     assert "total: 400MiB" in second.join("--memory", "400MiB", "--accept-shrink", "--dry-run")
+    assert "partitions: 8" in second.join("--dry-run"), "with slots for 64, an equal server would have less for keys"
     assert "total: 610MiB" in second.join("--memory", "610MiB", "--dry-run")
     second.write(PACKAGED + "services: [/nowhere/mine.so]\n")
     second.is_refused("mine.so")
@@ -220,6 +220,14 @@ def a_pair_becomes_healthy(first: Server, third: Server) -> None:
     wait_until(lambda: [row["heads"] for row in members(first)] == [4, 4, 0])
     wait_until(lambda: json.loads(first.ask("status", "--json"))["health"] == "ok")
     assert "not in force" not in first.ask("status"), "its file has three replicas, which two servers cannot hold"
+
+
+def a_single_replica_is_only_a_warning(first: Server, third: Server) -> None:
+    first.ask("bucket", "create", "scratch", "--replicas", 1, "--partitions", 1, "--memory", "1MiB")
+    said = subprocess.run([TORC, "server", "join", SEED, "--config", third.config, "--timeout", "30"],
+                          capture_output=True, text=True, check=True).stderr
+    assert "warning: bucket scratch has one replica" in said, said
+    first.ask("bucket", "remove", "scratch")
 
 
 def a_small_member_joins_a_whole_cluster(fourth: Server) -> None:
@@ -288,6 +296,7 @@ def main() -> None:
             a_witness_joins(first, third)
             a_pair_becomes_healthy(first, third)
             a_small_member_joins_a_whole_cluster(fourth)
+            a_single_replica_is_only_a_warning(first, third)
             found_can_be_repeated(first)
             a_staged_member_gets_no_data(first, fourth)
             a_member_keeps_its_directory(first, second)

@@ -26,23 +26,37 @@ def members(server: Machine) -> dict[int, dict]:
     return {row["node"]: row for row in json.loads(server.repeat("torc status --json --timeout 30"))["members"]}
 
 
-def listen_takes_memory_and_workers(first: Machine) -> None:
+def listen_takes_memory_and_workers(first: Machine, second: Machine) -> None:
+    """The store shrinks, and an equal server asks before the leader has noticed that."""
     first.run("sed -i 's/^  durability: .*/&\\n  voter_away: 5s/' /etc/torc/torc.yaml; systemctl restart torcd")
     first.repeat("torc put fruit apple")
     before = (first.etc / "torc.yaml").read_text()
     assert "could not start" in first.attempt("torc server listen 10.0.0.1 --workers 8 --timeout 30").stdout
     assert (first.etc / "torc.yaml").read_text() == before
     first.run(f"torc server listen 10.0.0.1 --timeout 30 {SIZE}")
+    second.run(JOIN + " --dry-run")
     first.repeat("torc status --json | grep '\"workers\": 2'")
     assert "total: 500MiB" in (first.etc / "torc.yaml").read_text()
 
 
 def a_failed_join_is_taken_back(first: Machine, second: Machine) -> None:
     """The node cannot read its key file, which no check as root can see."""
+    second.run("systemctl stop torcd; cp -a /var/lib/torc volume; systemctl start torcd")
+    second.repeat("torc count")
     second.run("chgrp 0 /etc/torc/keys")
     done = second.attempt(JOIN)
     assert done.returncode == 1 and "adding member 2" in done.stdout and "has not joined" in done.stdout, done
     assert list(members(first)) == [1]
+
+
+def a_failed_join_spares_another_cluster(second: Machine) -> None:
+    """systemd mounts a volume from fstab when it starts the node, so no check has seen its files."""
+    (second.home / "systemctl").write_text(
+        '#!/bin/sh\n[ "$*" != "start torcd" ] || mount --bind volume /var/lib/torc\nexec ../bin/systemctl "$@"\n')
+    before = sorted((second.home / "volume").iterdir())
+    said = second.attempt(f"chmod +x systemctl; PATH=$PWD:$PATH {JOIN}").stdout
+    assert "has not joined" in said and sorted((second.home / "volume").iterdir()) == before, said
+    second.run("umount /var/lib/torc")
 
 
 def files_keep_their_acl_and_mount(second: Machine) -> None:
@@ -101,8 +115,9 @@ def main() -> None:
             for server in second, third:
                 server.run("scp 10.0.0.1:/etc/torc/keys .")
                 server.repeat("torc count")
-            listen_takes_memory_and_workers(first)
+            listen_takes_memory_and_workers(first, second)
             a_failed_join_is_taken_back(first, second)
+            a_failed_join_spares_another_cluster(second)
             files_keep_their_acl_and_mount(second)
             a_member_moves(first, second)
             third.run("cp /etc/torc/torc.yaml ../first.yaml; " + JOIN)

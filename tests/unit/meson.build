@@ -100,6 +100,8 @@ endif
 test_backup_counts = executable('test-backup-counts', files('tools/backup_counts_test.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [backup_dep, group_dep])
 test('unit-backup-counts', test_backup_counts, args: 'backup_counts', suite: 'unit')
+test('unit-join', executable('test-join', files('tools/join_test.c'), c_args: '-D_GNU_SOURCE',
+  dependencies: [torc_verbs_dep, group_dep]), args: 'join', suite: 'unit')
 test('unit-merge', executable('test-merge', files('lib/backup/merge_test.c'), c_args: '-D_GNU_SOURCE',
   link_args: '-Wl,--wrap=calloc', dependencies: [backup_dep, group_dep]), args: 'merge', suite: 'unit')
 test('unit-backup-members', executable('test-backup-members', files('lib/backup/backup_members_test.c'),

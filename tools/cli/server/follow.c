@@ -13,11 +13,11 @@
 
 #include "lib/client/client_host.h"
 #include "tools/cli/admin/change.h"
+#include "tools/cli/server/patience.h"
 #include "tools/cli/server/server.h"
 
 #define SECOND_NS    UINT64_C(1000000000)
-#define PATIENCE_NS  (90 * SECOND_NS) /* without progress; longer than the default voter_away */
-#define HOPELESS_NS  (3 * SECOND_NS)  /* likewise, if only an operator can help */
+#define HOPELESS_NS  (3 * SECOND_NS)  /* without progress, if only an operator can help */
 #define NO_MEMORY_NS (15 * SECOND_NS) /* likewise; the leader may still lower the quota */
 #define CALM_POLLS   3u /* in a row, since the leader plans the copies only after the node is up */
 
@@ -46,8 +46,8 @@ struct follower {
         long long id, replicas, bytes;
     } most[TORC_NODES_MAX]; /* that each row of the status has had */
     enum stage furthest;
-    uint64_t progress_ns, shown_ns;
-    uint64_t patience_ns, patient_since_ns; /* of the last sight, and since when they had it */
+    struct patience patience;
+    uint64_t shown_ns;
     char shown[STATUS_TEXT_BYTES];
 };
 
@@ -241,27 +241,16 @@ static void show(struct follower *follower, const struct sight *sight)
     follower->shown_ns = cli_now_ns();
 }
 
-/* A shorter patience counts only from when its cause has appeared, which may pass again. */
-static bool has_waited_enough(struct follower *follower, const struct sight *sight)
-{
-    const uint64_t now_ns = cli_now_ns(), stalled_ns = now_ns - follower->progress_ns;
-    if (sight->patience_ns != follower->patience_ns)
-        follower->patient_since_ns = now_ns;
-    follower->patience_ns = sight->patience_ns;
-    return stalled_ns > PATIENCE_NS ||
-           (stalled_ns > sight->patience_ns &&
-               now_ns - follower->patient_since_ns > sight->patience_ns);
-}
-
 /* Sleeps until the next look. False if there has been no progress for too long. */
 static bool wait_on(struct follower *follower, const struct sight *sight)
 {
     const bool is_serving = sight->stage >= STAGE_COPYING;
     if (sight->stage > follower->furthest || (is_serving && copies_advance(follower)))
-        follower->progress_ns = cli_now_ns();
+        follower->patience.progress_ns = cli_now_ns();
     if (sight->stage > follower->furthest)
         follower->furthest = sight->stage;
-    if (sight->stage != STAGE_DONE && has_waited_enough(follower, sight))
+    if (sight->stage != STAGE_DONE &&
+        patience_has_ended(&follower->patience, sight->patience_ns, cli_now_ns()))
         return SERVER_FAIL(follower->server, CLI_NO, "%s%s%s", sight->text,
             sight->cause[0] != 0 ? "; " : "", sight->cause);
     show(follower, sight);
@@ -273,8 +262,10 @@ static void follower_begin(
     struct follower *follower, struct server *server, struct torc_client *client)
 {
     const uint64_t now_ns = cli_now_ns();
-    *follower = (struct follower){
-        .server = server, .client = client, .progress_ns = now_ns, .shown_ns = now_ns};
+    *follower = (struct follower){.server = server,
+        .client = client,
+        .patience = {.progress_ns = now_ns},
+        .shown_ns = now_ns};
 }
 
 bool server_await_start(struct server *server, struct torc_client *client)

@@ -90,6 +90,14 @@ static bool reach_cluster(struct join *join)
         seed);
 }
 
+/* A leader that has just restarted counts itself as down for a moment. Until that has passed, it
+ * tells the size that the store had before. */
+static bool leader_is_up(const struct join *join)
+{
+    return join->status.leads &&
+           !is_down(join, (uint32_t)status_number(join->status.json, "cluster.leader"));
+}
+
 static bool ask_leader(struct join *join)
 {
     struct server *server = join->server;
@@ -97,7 +105,7 @@ static bool ask_leader(struct join *join)
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
     char why[STATUS_TEXT_BYTES];
     server_ask_status(server, join->client, &join->status);
-    while (!join->status.leads && cli_now_ns() < until_ns) {
+    while (!leader_is_up(join) && cli_now_ns() < until_ns) {
         cli_sleep_ns(SERVER_POLL_NS);
         server_ask_status(server, join->client, &join->status);
     }
@@ -414,11 +422,12 @@ static void take_back(struct join *join)
 {
     struct server *server = join->server;
     const uint32_t id = server->self.member.id;
+    const uint64_t cluster = client_ring_table(join->client)->cluster;
     const int exit = server->exit;
     if (!server_remove_member(server, join->client, id) || !await_removal(join))
         cli_say(server->cli,
             "member %u is still listed: repeat this command, or run torc member remove %u", id, id);
-    else if (!join->has_discarded || own_node_forget(server))
+    else if (!join->has_discarded || own_node_forget(server, cluster))
         cli_say(server->cli, "this server has not joined, and the cluster has its former members");
     server->exit = exit;
 }

@@ -364,6 +364,22 @@ bool node_file_set_settings(struct server *server, const json_t *status)
     return is_fine;
 }
 
+bool node_file_limit_partitions(struct server *server, const json_t *status)
+{
+    struct host_config edited;
+    if (!node_file_parse(server, &edited))
+        return false;
+    json_t *leaders = settings_of(status_text(status, "node.configured"));
+    const uint64_t number = strtoull(status_text(leaders, "cluster.partitions"), NULL, 10);
+    const bool is_lower = edited.has_auto_partitions && number < edited.cluster.partitions &&
+                          number >= (uint64_t)status_number(status, "cluster.partitions");
+    if (is_lower)
+        node_file_set_number(server, "cluster.partitions", number);
+    json_decref(leaders);
+    host_config_free(&edited);
+    return is_lower;
+}
+
 /* ---- the configuration ---- */
 
 bool node_file_read(struct server *server)

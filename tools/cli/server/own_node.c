@@ -318,12 +318,21 @@ bool own_node_discard(struct server *server)
     return is_fine;
 }
 
-bool own_node_forget(struct server *server)
+/* The directory may not be the one that was emptied: starting torcd can mount a volume over it. */
+bool own_node_forget(struct server *server, uint64_t cluster)
 {
+    struct backup_job job = {0};
+    struct stopped_node node;
     if (server->has_systemd && !systemd_stop(server))
         return false;
-    if (is_locked(server) || !has_file(server, DIRECTORY_IDENTITY))
+    if (!has_file(server, DIRECTORY_IDENTITY))
         return true;
-    server_say(server, "emptying %s", server->before.data_dir);
-    return delete_files(server);
+    const bool is_own = stopped_node_open(&node, &job, server->before.data_dir) &&
+                        node.disk->identity.cluster == cluster &&
+                        node.disk->identity.node == server->self.member.id;
+    if (is_own)
+        server_say(server, "emptying %s", server->before.data_dir);
+    const bool is_fine = !is_own || delete_files(server);
+    stopped_node_close(&node);
+    return is_fine;
 }

@@ -162,6 +162,9 @@ void node_file_set_members(
     struct server *server, const struct ring_member *member, uint32_t members);
 /* Takes over the cluster's settings from its leader's status. */
 bool node_file_set_settings(struct server *server, const json_t *status);
+/* If `partitions: auto` reserves memory for more partitions than the leader's file does, writes the
+ * leader's number instead, and returns true. */
+bool node_file_limit_partitions(struct server *server, const json_t *status);
 /* True if the edited file, which must be valid, gives the node other memory or workers. */
 bool node_file_resizes(struct server *server);
 /* Reads the edited file. If true, the caller frees `config`. */
@@ -198,9 +201,9 @@ bool own_node_ask(struct server *server, struct torc_addr address, uint64_t time
 bool own_node_check_unused(struct server *server);
 /* Stops the node, checks that again, and empties its data directory. */
 bool own_node_discard(struct server *server);
-/* Stops the node, and empties its data directory unchecked. Only for a node that this run of the
- * command has started empty, and that the cluster has removed since. */
-bool own_node_forget(struct server *server);
+/* Stops the node, and empties its data directory if that is of this member of `cluster`. Only for
+ * a member that this run of the command has added, and that the cluster has removed since. */
+bool own_node_forget(struct server *server, uint64_t cluster);
 
 /* ---- systemd.c ---- */
 

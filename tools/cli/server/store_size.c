@@ -34,8 +34,8 @@ static uint16_t list_holders(
     return holders;
 }
 
-/* Returns the largest quota of the default bucket, in blocks, that this node allows. */
-static uint32_t quota_allowed(
+/* Returns the largest quota of the default bucket, in bytes, that this node allows. */
+static long long quota_allowed(
     const struct server *server, const json_t *status, const struct ring *ring)
 {
     struct quota_fit_member holder[TORC_NODES_MAX];
@@ -52,7 +52,7 @@ static uint32_t quota_allowed(
     }
     in.partitions = ring->class[0].partitions;
     in.replicas = ring->class[0].replicas;
-    return quota_fit_largest(&in);
+    return (long long)quota_fit_largest(&in) * QUOTA_BLOCK_BYTES;
 }
 
 static void warn_if_small(const struct server *server, const json_t *status)
@@ -72,12 +72,19 @@ bool store_size_check(struct server *server, const json_t *status, const struct 
         return true;
     const long long partitions = ring->class[0].partitions;
     const long long fits = status_number(status, "memory.partition_max");
-    const long long allowed = (long long)quota_allowed(server, status, ring) * QUOTA_BLOCK_BYTES;
+    long long allowed = quota_allowed(server, status, ring);
     long long quota = (long long)ring->class[0].kv_blocks * QUOTA_BLOCK_BYTES;
     char sizes[2][32];
     /* Soon after a member has failed, the quota is about to fall anyway. */
     if (fits != 0 && fits < quota)
         quota = fits;
+    /* A new server that is as large as the others may have less for keys only because of `auto`. */
+    if (quota_fit_is_much_less((uint64_t)allowed, (uint64_t)quota) &&
+        server->own.cluster != ring->cluster && node_file_limit_partitions(server, status)) {
+        if (!start_check(server))
+            return false;
+        allowed = quota_allowed(server, status, ring);
+    }
     if (!quota_fit_is_much_less((uint64_t)allowed, (uint64_t)quota)) {
         warn_if_small(server, status);
         return true;

@@ -4,8 +4,9 @@
  * replaces servers one by one switches the next one off as soon as a join has succeeded.
  *
  * The cluster survives if a majority of the voters remains, and every partition keeps enough
- * replicas to take writes. Two cases get only a warning, since no join can end them: a cluster of
- * two members, and a min_members that asks for every replica there can be.
+ * replicas to take writes. A cluster of two members gets only a warning. So does what an operator
+ * has chosen, and no join can change: a single voter, a bucket with one replica, and a min_members
+ * that asks for every replica there can be.
  */
 #include <stdarg.h>
 #include <string.h>
@@ -62,13 +63,15 @@ static struct survival lacks_member(const struct census *census, const char *wha
         status_number(census->down, "node"), status_text(census->down, "name"));
 }
 
+static bool wants_one_voter(const json_t *status)
+{
+    return status_number(status, "cluster.voters") == 1;
+}
+
 static struct survival judge_votes(const json_t *status, const struct census *census)
 {
-    if (2 * (census->voters_up - 1) > census->voters)
+    if (2 * (census->voters_up - 1) > census->voters || wants_one_voter(status))
         return (struct survival){.outlook = SURVIVAL_GIVEN};
-    if (status_number(status, "cluster.voters") == 1)
-        return lacks(SURVIVAL_NEEDS_OPERATOR,
-            "only one member votes: take cluster.voters out of the files of all members");
     const bool has_substitute = census->up >= 3 && census->up > census->voters_up;
     if (census->down != NULL && !has_substitute)
         return lacks_member(census, "voters");
@@ -99,14 +102,9 @@ static struct survival judge_copies(
 {
     const char *bucket = status_text(group, "name");
     const long long copies = status_number(group, "copies");
-    const bool is_cache = class->replicas == 1 && class->on_loss == RING_ON_LOSS_EMPTY;
     const bool has_all = copies >= class->replicas || copies >= census->holders;
-    if (has_spare_copy(group) || is_cache || (has_all && copies > 1))
+    if (has_spare_copy(group) || class->replicas == 1 || (has_all && copies > 1))
         return (struct survival){.outlook = SURVIVAL_GIVEN};
-    if (class->replicas == 1)
-        return lacks(SURVIVAL_NEEDS_OPERATOR,
-            "bucket %s has one replica: raise that with torc bucket change %s --replicas", bucket,
-            bucket);
     if (has_all)
         return lacks(SURVIVAL_NEEDS_OPERATOR, "only one member may hold data: add another");
     if (census->holders_up <= copies)
@@ -141,13 +139,19 @@ void survival_warn(const struct server *server, const json_t *status, const stru
     if (census.members == 2)
         cli_say(server->cli, "warning: a cluster of two members stops if its voter fails: join a "
                              "third server, or a witness");
+    if (census.members > 2 && wants_one_voter(status))
+        cli_say(server->cli, "warning: with voters: 1, the cluster stops if its voter fails");
     json_array_foreach(json_object_get(status, "safety"), i, group)
     {
         const struct ring_class *class = class_of(ring, group);
         const char *bucket = status_text(group, "name");
-        if (census.members < 3 || class == NULL || class->replicas == 1)
+        if (census.members < 3 || class == NULL)
             continue;
-        if (!has_spare_copy(group))
+        if (class->replicas == 1 && class->on_loss != RING_ON_LOSS_EMPTY) /* else it is a cache */
+            cli_say(server->cli,
+                "warning: bucket %s has one replica, so a server that fails takes keys with it",
+                bucket);
+        if (class->replicas > 1 && !has_spare_copy(group))
             cli_say(server->cli,
                 "warning: with min_members: %lld, bucket %s is read-only while one of its servers "
                 "is down: see pairs.md",
