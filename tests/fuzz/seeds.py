@@ -251,7 +251,8 @@ def configurations():
         lines = (line.partition("#")[0].rstrip() for line in (ROOT / name).read_text().splitlines())
         yield "\n".join(filter(None, lines))
     yield ("node: 1\ndata_dir: /d\nmemory: {total: 8GiB}\ncluster:\n name: c\n partitions: auto\n replicas: 1\n"
-           " members: [{id: 1, name: a, address: db1}, {id: 2, name: w, address: 10.0.0.2, witness: true}]")
+           " members: [{id: 1, name: a, address: db1}, {id: 2, name: w, address: 10.0.0.2, witness: true}]\n"
+           "# torc server: this node belongs to generation 1, since epoch 2\n")
     yield ("node: 1\ndata_dir: /d\nmemory: {total: 8GiB}\ncluster:\n name: c\n partitions: auto\n trust_sync: true\n"
            " members: [{id: 1, name: a, address: 10.0.0.1}]\nbuckets:\n"
            "- {name: a, part: 'delimiter::', read: tail, ttl: 5m, feed: true, evict: oldest, memory: 1MiB}\n"
