@@ -5,6 +5,7 @@
 Follows the manual's guides in sequence, each on the cluster that the one before has left. The
 commands and their output come from the pages, where ... stands for any text. Needs root.
 """
+import contextlib
 import json
 import os
 import re
@@ -15,9 +16,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from machines import PATIENCE_S, ROOT, USER, Machine, enter_namespaces
+from machines import PATIENCE_S, ROOT, Host, Machine, enter_namespaces
 
 KEYS = 500
+MOUNT = "systemctl stop torcd; mount --bind /var/lib/disk /var/lib/torc; systemctl start torcd"
 
 
 def section(page: str, heading: str) -> str:
@@ -30,13 +32,13 @@ def patient(command: str) -> str:
 
 
 class Site:
-    def __init__(self, folder: Path, build: Path) -> None:
-        self.folder, self.build = folder, build
-        self.server: dict[int, Machine] = {}
+    def __init__(self, folder: Path, create: Callable[[int], Host]) -> None:
+        self.folder, self.create = folder, create
+        self.server: dict[int, Host] = {}
 
     def install(self, *numbers: int) -> None:
         for number in numbers:
-            self.server[number] = Machine(self.folder, self.build, number)
+            self.server[number] = self.create(number)
 
     def follow(self, text: str) -> None:
         """A command behind "$" is typed on the first server."""
@@ -72,7 +74,7 @@ class Site:
         comments = re.findall("#.*", (ROOT / "debian/torc.yaml").read_text())
         for server in self.server.values():
             assert server.run(patient("torc count --prefix old:")).split()[0] == str(KEYS)
-            assert server.run("stat -c '%u %g %a' /etc/torc/keys") == f"0 {USER} 640\n"
+            assert server.run("stat -c '%u %g %a' /etc/torc/keys") == f"0 {server.group} 640\n"
             config = (server.etc / "torc.yaml").read_text()
             assert "defaults: 0.7" in config and "form: auto" not in config, config
             *kept, record = re.findall("#.*", config)
@@ -81,17 +83,32 @@ class Site:
 
 def grow(site: Site) -> None:
     site.install(1, 2, 3)
+    site.server[1].repeat("torc count")
+    site.server[1].run(f"mkdir /var/lib/disk; chown --reference /var/lib/torc /var/lib/disk; {MOUNT}")
     site.server[1].run(patient(f"torc load --keys {KEYS} --prefix old:"))
     site.follow(section("install.md", "From one node to three"))
     for server in site.server.values():
         server.run("grep -x 'restart torc-redis' /run/systemctl.log")
 
 
+def start_first_without_its_disk(site: Site) -> None:
+    """The package's cluster lies below the mount, and no other server can tell the node so."""
+    first = site.server[1]
+    first.set_link("down")
+    first.run("systemctl stop torcd; umount /var/lib/torc")
+    first.attempt("systemctl start torcd")
+    first.repeat(f"{first.show_log} | grep 'has another cluster.*is a volume not mounted'")
+    assert first.attempt("torc put hidden 1 --timeout 1").returncode != 0
+    first.run(MOUNT)
+    first.set_link("up")
+
+
 def replace_first_disk_while_cut_off(site: Site) -> None:
     first = site.server[1]
-    first.run("systemctl kill torcd; rm /var/lib/torc/*; ip link set eth0 down; systemctl start torcd")
-    first.repeat("grep 'it forms no cluster' ../log")
-    first.run("ip link set eth0 up")
+    first.set_link("down")
+    first.run("systemctl stop torcd; rm /var/lib/torc/*; systemctl start torcd")
+    first.repeat(f"{first.show_log} | grep 'it forms no cluster'")
+    first.set_link("up")
 
 
 def replace_each_server(site: Site) -> None:
@@ -147,21 +164,26 @@ def back_up_and_rebuild(site: Site) -> None:
     site.follow(section("lost-site.md", "After the loss"))
 
 
+def follow_all(site: Site) -> None:
+    try:
+        for guide in (grow, start_first_without_its_disk, replace_first_disk_while_cut_off, replace_each_server,
+                      add_and_remove_a_cache, restart_node_by_node, back_up_and_rebuild):
+            guide(site)
+            site.check()
+            print(f"ok: {guide.__name__}", flush=True)
+    finally:
+        for server in site.server.values():
+            with contextlib.suppress(AssertionError):  # its container may have ended
+                print(server.name, server.run(f"{server.show_log} | tail -n 15"), sep="\n")
+            server.destroy()
+
+
 def main() -> None:
     enter_namespaces()
     os.umask(0o022)
+    build = Path(sys.argv[1]).resolve().parents[1]
     with tempfile.TemporaryDirectory(prefix="torc-guides-", ignore_cleanup_errors=True) as folder:
-        site = Site(Path(folder), Path(sys.argv[1]).resolve().parents[1])
-        try:
-            for guide in (grow, replace_first_disk_while_cut_off, replace_each_server, add_and_remove_a_cache,
-                          restart_node_by_node, back_up_and_rebuild):
-                guide(site)
-                site.check()
-                print(f"ok: {guide.__name__}", flush=True)
-        finally:
-            for server in site.server.values():
-                print(server.folder.name, server.run("tail -n 15 ../log"), sep="\n")
-                server.destroy()
+        follow_all(Site(Path(folder), lambda number: Machine(Path(folder), build, number)))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Servers with the package's files, made of namespaces. Each has its own network, /etc/torc and
 /var/lib/torc. Small scripts stand in for scp and for systemctl, which runs torcd as a user without
-rights. servers.py has the real packages under the real systemd, but takes far longer."""
+rights. containers.py has the real packages under the real systemd, but takes far longer."""
+import abc
 import os
 import shutil
 import subprocess
@@ -50,11 +51,49 @@ def enter_namespaces() -> None:
     subprocess.run("ip link add hub up type bridge".split(), check=True)
 
 
-class Machine:
+class Host(abc.ABC):
+    """What guides.py needs of a server."""
+
+    name: str
+    home: Path  # where its commands run
+    etc: Path  # its /etc/torc
+    group: int  # the id of its group torc
+    show_log: str  # a command that prints the log of torcd
+
+    @abc.abstractmethod
+    def attempt(self, command: str) -> subprocess.CompletedProcess[str]:
+        """Runs a command as root."""
+
+    @abc.abstractmethod
+    def set_link(self, state: str) -> None:
+        """Sets its network card up or down."""
+
+    @abc.abstractmethod
+    def destroy(self) -> None:
+        """The server is lost, with its files."""
+
+    def run(self, command: str) -> str:
+        done = self.attempt(command)
+        assert done.returncode == 0, f"{self.name}: {command}: {done.stdout}"
+        return done.stdout
+
+    def repeat(self, command: str) -> str:
+        """Runs a command until it succeeds."""
+        end = time.monotonic() + PATIENCE_S
+        while (done := self.attempt(command)).returncode != 0:
+            assert time.monotonic() < end, f"{self.name}: {command}: {done.stdout}"
+            time.sleep(0.3)
+        return done.stdout
+
+
+class Machine(Host):
     """A server at 10.0.0.NUMBER on which the package has just been installed."""
 
+    group, show_log = USER, "cat ../log"
+
     def __init__(self, site: Path, build: Path, number: int, before_start: str = "true") -> None:
-        self.folder = site / f"10.0.0.{number}"
+        self.name = f"10.0.0.{number}"
+        self.folder = site / self.name
         self.home, self.etc = self.folder / "home", self.folder / "etc/torc"
         for name in "home", "bin", "etc/torc", "lib/torc":
             (self.folder / name).mkdir(parents=True)
@@ -80,18 +119,8 @@ class Machine:
              self.home],
             env=variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S, check=False)
 
-    def run(self, command: str) -> str:
-        done = self.attempt(command)
-        assert done.returncode == 0, f"{self.folder.name}: {command}: {done.stdout}"
-        return done.stdout
-
-    def repeat(self, command: str) -> str:
-        """Runs a command until it succeeds."""
-        end = time.monotonic() + PATIENCE_S
-        while (done := self.attempt(command)).returncode != 0:
-            assert time.monotonic() < end, f"{self.folder.name}: {command}: {done.stdout}"
-            time.sleep(0.3)
-        return done.stdout
+    def set_link(self, state: str) -> None:
+        self.run(f"ip link set eth0 {state}")
 
     def destroy(self) -> None:
         self.run("systemctl kill torcd; ip link delete eth0")

@@ -45,7 +45,8 @@ def wait(what: str, holds: Callable[[], object]) -> None:
 
 
 class Server:
-    def __init__(self, debian: Path, node: int) -> None:
+    def __init__(self, debian: Path, node: int, *options: str) -> None:
+        self.options = options  # of systemd-nspawn
         self.node, self.name, self.address = node, f"{HUB}-{node}", ADDRESS.format(node)
         self.root = debian.with_name(self.name)
         self.nspawn: subprocess.Popen[bytes] | None = None
@@ -58,7 +59,8 @@ class Server:
         run("cp", "-ax", debian, self.root)
         (self.root / "etc/machine-id").write_text(os.urandom(16).hex() + "\n")
         run("ip", "netns", "add", self.name)
-        run("ip", "-n", HUB, "link", "add", f"n{self.node}", "type", "veth", "peer", "eth0", "netns", self.name)
+        run("ip", "-n", HUB, "link", "add", f"n{self.node}", "type", "veth", "peer", "eth0",
+            "address", f"02:00:00:00:00:0{self.node}", "netns", self.name)
         run("ip", "-n", HUB, "link", "set", f"n{self.node}", "master", "bridge", "up")
         run("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
         for link in ("lo", "eth0"):
@@ -72,7 +74,7 @@ class Server:
         self.nspawn = subprocess.Popen(
             ["systemd-nspawn", "--boot", "--quiet", "--register=no", "--console=passive", "--resolv-conf=off",
              "--link-journal=no", f"--directory={self.root}", f"--network-namespace-path=/run/netns/{self.name}",
-             *(["--keep-unit"] if self.groups else [])], preexec_fn=enter_groups,
+             *self.options, *(["--keep-unit"] if self.groups else [])], preexec_fn=enter_groups,
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         wait(f"server {self.node} has booted",
              lambda: self.shell("systemctl is-system-running || true") in ("running", "degraded"))
@@ -103,8 +105,19 @@ class Server:
 
     def remove(self) -> None:
         self.lose_power()
+        subprocess.run(["ip", "-n", HUB, "link", "delete", f"n{self.node}"], check=False)  # a successor needs the name
         subprocess.run(["ip", "netns", "delete", self.name], check=False)
         subprocess.run(["rm", "-rf", "--one-file-system", self.root], check=False)
+
+
+@contextlib.contextmanager
+def hub() -> Iterator[None]:
+    run("ip", "netns", "add", HUB)
+    try:
+        run("ip", "-n", HUB, "link", "add", "name", "bridge", "up", "type", "bridge")
+        yield
+    finally:
+        run("ip", "netns", "delete", HUB)
 
 
 @contextlib.contextmanager
@@ -172,9 +185,7 @@ def fail(first: Server, second: Server, third: Server) -> None:
 def main() -> None:
     debian = Path(sys.argv[1]).resolve()
     servers = [Server(debian, node) for node in (1, 2, 3)]
-    run("ip", "netns", "add", HUB)
     try:
-        run("ip", "-n", HUB, "link", "add", "name", "bridge", "up", "type", "bridge")
         for server in servers:
             server.create(debian)
             server.boot()
@@ -191,8 +202,8 @@ def main() -> None:
     finally:
         for server in servers:
             server.remove()
-        run("ip", "netns", "delete", HUB)
 
 
 if __name__ == "__main__":
-    main()
+    with hub():
+        main()
