@@ -132,6 +132,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
         .rack_name = (const char(*)[RING_NAME_BYTES])config->rack_name,
         .settings = config->settings,
         .search_ns = search_ns_of(cluster->lease_ns),
+        .recorded_generation = config->record.generation,
         .roots_max = roots,
         .sessions = config->sessions,
         .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,

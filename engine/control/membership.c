@@ -15,6 +15,10 @@
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
 
+/* A lone voter that has listened also waits for the leases of its former process, and challenges
+ * others meanwhile. So a long lease need not be waited for twice. */
+#define LISTEN_MAX_NS 500000000u
+
 #define STATUS_COMMON_BYTES (17664u + DIGESTS_STATUS_BYTES + 216u * RING_CLASSES_MAX)
 #define STATUS_MEMBER_BYTES 548u
 
@@ -52,7 +56,7 @@ static void take_raft(struct membership *m, struct arena *arena)
         .learner_heartbeat_ns = 4 * config->heartbeat_ns,
         .election_min_ns = ELECTION_HEARTBEATS * config->heartbeat_ns,
         .election_max_ns = ELECTION_HEARTBEATS * config->heartbeat_ns * 2,
-        .listen_ns = config->search_ns,
+        .listen_ns = earlier(config->search_ns, LISTEN_MAX_NS),
         .learners_max = config->members_max,
         .log_entries = 1024,
         .snapshot_bytes = (uint32_t)state_image_bytes_max(&m->state)};

@@ -19,7 +19,7 @@ static struct control_config sim_config(
         .restart_wait_ns = sim->restart_wait_ns,
         .form_wait_ns = 500 * MS,
         .never_forms = sim->never_forms,
-        .is_recorded = sim->is_recorded,
+        .recorded_generation = sim->recorded_generation,
         .search_ns = sim->search_ns,
         .slots = SIM_PARTS + 1 + (node->blocks != 0 ? 0 : SIM_MORE),
         .kv_blocks =

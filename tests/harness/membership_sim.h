@@ -78,7 +78,8 @@ struct sim {
     uint8_t min_members;
     uint64_t restart_wait_ns; /* 0: as in torcd, where it equals data_away */
     bool memory_only;
-    bool never_forms, is_recorded;
+    bool never_forms;
+    uint32_t recorded_generation;
     uint64_t search_ns; /* 0: first voters form a cluster as soon as they have met */
     uint32_t filled;    /* blocks that each vnode holds */
     uint32_t moved;     /* by so much all addresses are others than at first */

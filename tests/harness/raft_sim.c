@@ -241,6 +241,7 @@ int raft_sim_event(struct raft_sim *sim, uint32_t id, struct raft_event event)
     struct raft_sim_node *node = &sim->nodes[id];
     event.now_ns = sim->now_ns;
     const int error = raft_step(node->raft, &event, &update);
+    TORC_ASSERT(update.anomaly == RAFT_ANOMALY_NONE); /* no disk goes back here */
     carry_out(sim, id, &update);
     return error;
 }

@@ -192,7 +192,7 @@ struct disk_sim_copy *world_save(struct world *world, unsigned id);
 void world_set_back(struct world *world, unsigned id, struct disk_sim_copy *copy);
 /* From its next start on, the node has `cluster.form: never`. */
 void world_never_forms(struct world *world, unsigned id);
-/* Likewise, its file records the cluster that its disk has. */
+/* Likewise, its file records the cluster in which it runs now. */
 void world_record(struct world *world, unsigned id);
 /* Whatever it is asked for next fails, or finds no space: `full`. */
 void world_disk_fails(struct world *world, unsigned id, bool full);

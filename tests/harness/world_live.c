@@ -230,7 +230,8 @@ void world_never_forms(struct world *world, unsigned id)
 
 void world_record(struct world *world, unsigned id)
 {
-    world->node[id].config.membership.is_recorded = true;
+    const struct raft *raft = world->node[id].node->control->membership->consensus.raft;
+    world->node[id].config.membership.recorded_generation = raft_generation_of(raft_term(raft));
 }
 
 uint64_t world_search_ns(uint64_t lease_ns)

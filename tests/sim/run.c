@@ -103,6 +103,9 @@ static void aim_at_division(struct run *run)
 static void run_watch_control(void *context, unsigned id)
 {
     struct run *run = context;
+    const struct membership *m = world_node(run->world, id)->control->membership;
+    if (m->consensus.fault == FAULT_OUTDATED || m->peers.rival.id != 0)
+        run_fail(run, "old copy", "a node reports an old copy, although no disk was set back");
     if (disaster_ignores(&run->disaster, id))
         return;
     fate_follow(run->fate, id);

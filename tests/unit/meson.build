@@ -23,6 +23,7 @@ unit_folders = {
   'engine/control': ['membership', 'membership_address_change', 'membership_capacity', 'membership_chaos',
     'membership_classes', 'membership_control', 'membership_copies', 'membership_disks', 'membership_health',
     'membership_forming', 'membership_history', 'membership_info', 'membership_late', 'membership_old_copy',
+    'membership_alone',
     'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
     'membership_staged', 'membership_timers', 'membership_stats', 'membership_status', 'membership_usage'],
   'engine/link': ['link_congestion', 'link_model', 'link_receive', 'link_send'],

@@ -62,7 +62,8 @@ static bool is_followed(struct membership *m, const struct peer *leader)
 void divergence_note_anomaly(struct membership *m, uint32_t raft_id, enum raft_anomaly anomaly)
 {
     const struct peer *peer = peer_find_by_raft(m, raft_id);
-    TORC_ASSERT(peer != NULL); /* Raft gets messages only from proven peers */
+    if (peer == NULL)
+        return; /* the sender is not proven, so its message shows nothing */
     if (anomaly == RAFT_ANOMALY_OWN_LOG)
         lone_voter_stop(m, peer->id);
     else if (anomaly == RAFT_ANOMALY_CONFLICT && is_followed(m, peer))

@@ -83,6 +83,14 @@ static bool has_gone_on(const struct membership *m, uint32_t id, const struct wi
     return answer->epoch > m->state.epoch && !is_former;
 }
 
+/* True if this node's file says that its cluster is the one that its directory has. */
+static bool is_recorded(const struct membership *m)
+{
+    const struct peer_history recorded = {
+        .is_given = true, .generation = m->config.recorded_generation};
+    return recorded.generation != 0 && history_kinship(m, &recorded) != KINSHIP_NONE;
+}
+
 /*
  * The sender has another history. True if this node's directory lay hidden while that cluster ran
  * here. A rebuilt site looks the same to the nodes, since neither knows which cluster came first.
@@ -91,7 +99,7 @@ static bool has_gone_on(const struct membership *m, uint32_t id, const struct wi
 static bool was_hidden(const struct membership *m, uint32_t id, const struct wire_present *answer)
 {
     /* A node of another history asks back only if it has a member with this id and address. */
-    if ((answer->flags & WIRE_PRESENT_ASKS) == 0 || has_known(m, id) || m->config.is_recorded)
+    if ((answer->flags & WIRE_PRESENT_ASKS) == 0 || has_known(m, id) || is_recorded(m))
         return false;
     return m->peers.lone.has_moved || (lone_voter_listens(m) && answer->leader != 0);
 }

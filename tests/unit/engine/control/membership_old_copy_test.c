@@ -296,10 +296,10 @@ static void a_rebuilt_site_goes_on(void **unused)
     (void)unused;
     struct sim *sim = rebuilt();
     check_goes_on(sim);
-    sim->is_recorded = true;
+    sim->recorded_generation = history_generation(node_at(sim, 0));
     restart(sim, 0);
     check_goes_on(sim);
-    sim->is_recorded = false; /* it was rebuilt by hand, and only one former member is left */
+    sim->recorded_generation = 0; /* it was rebuilt by hand, and only one former member is left */
     sim_kill(sim, 2);
     restart(sim, 1);
     restart(sim, 0);
@@ -450,8 +450,17 @@ static void a_voter_that_contradicts_the_leader_of_the_others_stops(void **unuse
     struct sim *sim = alone(12);
     grow(sim, 3);
     sim_run(sim, NOTICE);
-    contradict(sim, 1); /* nobody follows that one */
+    struct membership *m = node_at(sim, 2);
+    struct peer *second = peer_find(m, 2);
+    divergence_note_anomaly(m, node_at(sim, 0)->consensus.id, RAFT_ANOMALY_TWO_LEADERS);
+    divergence_note_anomaly(m, 12345, RAFT_ANOMALY_CONFLICT);
+    second->disk += 100; /* the only one that follows node 1 has no vote */
+    divergence_note_anomaly(m, node_at(sim, 0)->consensus.id, RAFT_ANOMALY_CONFLICT);
+    second->disk -= 100;
+    second->leader = 2; /* nobody else follows node 2 */
+    contradict(sim, 1);
     assert_true(serves(sim, 2) && reports(sim, 2, "two nodes lead"));
+    sim_run(sim, NOTICE);
     contradict(sim, 0);
     assert_true(has_stopped(sim, 2, DIVERGED));
     sim_end(sim);
