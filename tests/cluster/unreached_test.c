@@ -10,8 +10,10 @@
 
 #include <cmocka.h>
 
+#include "engine/client/ping.h"
 #include "engine/node/reports.h"
 #include "engine/wire/knock.h"
+#include "tests/harness/caller.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -147,6 +149,36 @@ static void knocks_end_the_hold_at_once(void **unused)
     world_destroy(world);
 }
 
+static void note_status(void *context, enum torc_status status, uint32_t bytes)
+{
+    (void)bytes;
+    *(enum torc_status *)context = status;
+}
+
+/* A client's other questions may have passed only because the member has sent to it. */
+static void of_all_that_a_client_asks_only_its_pings_count(void **unused)
+{
+    (void)unused;
+    uint8_t text[WIRE_PACKET_BYTES], answered[TORC_WORKERS_MAX];
+    enum torc_status status = TORC_STATUS_TIMED_OUT;
+    struct world *world = grown((struct world_config){.workers = 1});
+    struct caller *caller = caller_create(world, 0, 0);
+    assert_int_equal(client_core_info(caller->core, NEW - 1, WIRE_INFO_RING, text, sizeof text,
+                         UINT64_MAX, note_status, &status),
+        0);
+    caller_wake(caller);
+    world_run(world, S);
+    assert_int_not_equal(status, TORC_STATUS_TIMED_OUT);
+    assert_int_equal(replicas_of_new(world), 0);
+    assert_int_equal(
+        client_core_ping(caller->core, NEW - 1, answered, UINT64_MAX, note_status, &status), 0);
+    caller_wake(caller);
+    world_run(world, S);
+    assert_int_equal(heads_of(world, NEW), 2);
+    caller_destroy(caller);
+    world_destroy(world);
+}
+
 static void nobody_is_tested_before_level_7(void **unused)
 {
     (void)unused;
@@ -162,6 +194,7 @@ TEST_GROUP(unreached)
         cmocka_unit_test(the_test_outlasts_restarts_and_spares_old_members),
         cmocka_unit_test(a_single_replica_stays_where_clients_reach_it),
         cmocka_unit_test(knocks_end_the_hold_at_once),
+        cmocka_unit_test(of_all_that_a_client_asks_only_its_pings_count),
         cmocka_unit_test(nobody_is_tested_before_level_7),
     };
     return GROUP_RUN(tests);
