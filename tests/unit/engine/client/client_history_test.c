@@ -483,7 +483,8 @@ static struct fake *idle_since_the_first_node(void)
     serve(fake, OLD_EPOCH, OLD, 1);
     serve_generation(fake, 5);
     fake_start(fake);
-    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH);
+    fake_run(fake, 200 * MS, MS); /* without a poll, so that the next one goes to that node */
+    assert_int_equal(client_core_ring(fake->core)->epoch, OLD_EPOCH);
     return fake;
 }
 
