@@ -59,6 +59,14 @@ static bool is_followed(struct membership *m, const struct peer *leader)
     return false;
 }
 
+/* Peers name their leader by its id, and the last answer of a silent one stays. */
+void divergence_note_restart(struct membership *m, const struct peer *peer)
+{
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        if (m->peers.list[i].leader == peer->id)
+            m->peers.list[i].leader = 0;
+}
+
 void divergence_note_anomaly(struct membership *m, uint32_t raft_id, enum raft_anomaly anomaly)
 {
     const struct peer *peer = peer_find_by_raft(m, raft_id);
@@ -91,6 +99,8 @@ static uint64_t epoch_named(const void *command)
  * of the log when it decided the command, so it cannot have had a later epoch. */
 bool divergence_stops_at(struct membership *m, const void *command)
 {
+    if (!m->state.formed)
+        return false; /* the cluster is too large for this node's configuration */
     if (epoch_named(command) <= m->state.epoch)
         return false;
     stop(m);

@@ -84,6 +84,8 @@ void lone_voter_stop(struct membership *m, uint32_t witness);
 /* Call when the peer has answered a PRESENT, and when Raft has dropped a message as impossible. */
 void divergence_note_answer(struct membership *m, struct peer *peer);
 void divergence_note_anomaly(struct membership *m, uint32_t raft_id, enum raft_anomaly anomaly);
+/* Call when another process of the peer is proven. Nobody is known to follow that one yet. */
+void divergence_note_restart(struct membership *m, const struct peer *peer);
 /* Call before a command is applied. True if it shows that this node's state has diverged, and the
  * node has stopped. */
 bool divergence_stops_at(struct membership *m, const void *command);

@@ -401,6 +401,8 @@ static void prove(
     peer->proven_ns = peer->nonce_ns;
     peer->nonce_ns = 0;
     peer->is_suspect = false;
+    if (peer->incarnation != view->header.sender_incarnation)
+        divergence_note_restart(m, peer);
     peer->incarnation = view->header.sender_incarnation;
     peer->disk = present->disk;
     peer->leader = present->leader;

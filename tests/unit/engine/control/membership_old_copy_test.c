@@ -466,6 +466,43 @@ static void a_voter_that_contradicts_the_leader_of_the_others_stops(void **unuse
     sim_end(sim);
 }
 
+/* Node 2 is dead, and its last answer said that it follows the process that node 1 had then. */
+static void a_copy_does_not_inherit_the_followers_of_its_server(void **unused)
+{
+    (void)unused;
+    struct sim *sim = alone(13);
+    grow(sim, 3);
+    sim_run(sim, NOTICE);
+    const uint64_t former = sim->node[0].incarnation;
+    sim_kill(sim, 1);
+    restart(sim, 0);
+    (void)SIM_UNTIL(sim, peer_incarnation(node_at(sim, 2), 1) != former, NOTICE);
+    contradict(sim, 0);
+    assert_false(has_stopped(sim, 2, DIVERGED));
+    sim_end(sim);
+}
+
+/* The node skips the commands of a cluster that is too large for it. Its disk is fine. */
+static void a_node_with_a_wrong_file_is_not_told_to_give_up_its_data(void **unused)
+{
+    (void)unused;
+    struct sim *sim = alone(14);
+    grow(sim, 2);
+    sim_kill(sim, 0);
+    struct disk *disk = &sim->node[0].disk;
+    for (uint64_t i = 1; i <= disk->last; i++) {
+        struct disk_entry *entry = disk->entry[i];
+        if (entry->kind == RAFT_COMMAND && command_type(entry->data) == COMMAND_FORM)
+            ((struct command_form *)entry->data)->members_max++;
+    }
+    sim->node[0].history = 1;
+    sim_start(sim, 0);
+    sim_run(sim, 2 * LISTEN);
+    assert_true(reports(sim, 0, "set cluster.members_max"));
+    assert_int_equal(node_at(sim, 0)->consensus.fault, FAULT_CONFIG);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_old_copy)
 {
     const struct CMUnitTest tests[] = {
@@ -485,6 +522,8 @@ TEST_GROUP(membership_old_copy)
         cmocka_unit_test(two_leaders_are_reported_until_one_has_stopped),
         cmocka_unit_test(a_voter_whose_state_has_diverged_stops),
         cmocka_unit_test(a_voter_that_contradicts_the_leader_of_the_others_stops),
+        cmocka_unit_test(a_copy_does_not_inherit_the_followers_of_its_server),
+        cmocka_unit_test(a_node_with_a_wrong_file_is_not_told_to_give_up_its_data),
     };
     return GROUP_RUN(tests);
 }
