@@ -323,10 +323,11 @@ static void recorded_packets_stop_nobody(void **unused)
             if (sim->pipe[i].at_ns != 0 && sim->pipe[i].to.ip == sim_address(0).ip)
                 recorded[count++ % RECORDED_MAX] = sim->pipe[i];
     }
+    assert_int_not_equal(count, 0);
     sim_kill(sim, 1);
     sim_kill(sim, 2);
     restart(sim, 0);
-    for (uint32_t i = 0; i < LONGEST / SIM_TICK; i++) {
+    for (uint32_t i = 0; count != 0 && i < LONGEST / SIM_TICK; i++) {
         const struct sim_packet *packet = &recorded[i % (uint32_t)earlier(count, RECORDED_MAX)];
         sim_put(sim, packet->from, packet->to, packet->data, packet->bytes);
         sim_tick(sim);
@@ -482,25 +483,34 @@ static void a_copy_does_not_inherit_the_followers_of_its_server(void **unused)
     sim_end(sim);
 }
 
-/* The node skips the commands of a cluster that is too large for it. Its disk is fine. */
-static void a_node_with_a_wrong_file_is_not_told_to_give_up_its_data(void **unused)
+/* Restarts the voter of a pair as if its file had been changed to less than the cluster has. */
+static void check_says_what_to_set(uint16_t more_members, uint32_t more_partitions, const char *key)
 {
-    (void)unused;
     struct sim *sim = alone(14);
     grow(sim, 2);
     sim_kill(sim, 0);
     struct disk *disk = &sim->node[0].disk;
     for (uint64_t i = 1; i <= disk->last; i++) {
         struct disk_entry *entry = disk->entry[i];
-        if (entry->kind == RAFT_COMMAND && command_type(entry->data) == COMMAND_FORM)
-            ((struct command_form *)entry->data)->members_max++;
+        if (entry->kind == RAFT_COMMAND && command_type(entry->data) == COMMAND_FORM) {
+            ((struct command_form *)entry->data)->members_max += more_members;
+            ((struct command_form *)entry->data)->partitions += more_partitions;
+        }
     }
     sim->node[0].history = 1;
     sim_start(sim, 0);
     sim_run(sim, 2 * LISTEN);
-    assert_true(reports(sim, 0, "set cluster.members_max"));
+    assert_true(reports(sim, 0, key));
     assert_int_equal(node_at(sim, 0)->consensus.fault, FAULT_CONFIG);
     sim_end(sim);
+}
+
+/* The node skips the commands of a cluster that is too large for it. Its disk is fine. */
+static void a_node_with_a_wrong_file_is_not_told_to_give_up_its_data(void **unused)
+{
+    (void)unused;
+    check_says_what_to_set(1, 0, "set cluster.members_max");
+    check_says_what_to_set(0, SIM_MORE + 1, "cluster.partitions");
 }
 
 TEST_GROUP(membership_old_copy)
