@@ -30,6 +30,7 @@ void host_seeds_load(const char *path, struct host_seeds *source)
     *source = (struct host_seeds){0};
     if (host_config_load(path, &config, error) == 0) {
         list_members(&config, &source->configured);
+        memcpy(source->cluster, config.cluster.name, sizeof source->cluster);
         memcpy(source->data_dir, config.data_dir, sizeof source->data_dir);
         host_config_free(&config);
     }
@@ -41,8 +42,9 @@ void host_seeds_load(const char *path, struct host_seeds *source)
 void host_seeds_list(const struct host_seeds *source, char seeds[HOST_SEEDS_BYTES])
 {
     struct known_members members = {.count = 1, .address = {source->configured.address[0]}};
-    if (!known_members_read(KNOWN_MEMBERS_CACHE, &members) && source->data_dir[0] != 0)
-        (void)known_members_read(source->data_dir, &members);
+    if (!known_members_read(KNOWN_MEMBERS_CACHE, source->cluster, &members) &&
+        source->data_dir[0] != 0)
+        (void)known_members_read(source->data_dir, source->cluster, &members);
     for (uint32_t i = 1; i < source->configured.count; i++)
         known_members_add(&members, source->configured.address[i].text);
     known_members_join(&members, seeds);

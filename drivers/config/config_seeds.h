@@ -19,6 +19,7 @@ void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES]);
  * looks names up. */
 struct host_seeds {
     struct known_members configured;
+    char cluster[HOST_CLUSTER_NAME_BYTES];
     char data_dir[HOST_PATH_BYTES];
 };
 void host_seeds_load(const char *path, struct host_seeds *source);

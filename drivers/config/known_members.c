@@ -9,8 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "drivers/config/config.h"
 #include "drivers/config/endpoint.h"
 #include "engine/base/assert.h"
+
+#define LINE_BYTES (HOST_CLUSTER_NAME_BYTES + HOST_SEEDS_BYTES)
 
 void known_members_add(struct known_members *members, const char *address)
 {
@@ -32,14 +35,14 @@ void known_members_join(const struct known_members *members, char seeds[HOST_SEE
 }
 
 /* False unless the file has one whole line. */
-static bool read_line(const char *folder, char line[HOST_SEEDS_BYTES + 1])
+static bool read_line(const char *folder, char line[LINE_BYTES])
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/" KNOWN_MEMBERS_FILE, folder);
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
     if (fd < 0)
         return false;
-    const ssize_t bytes = read(fd, line, HOST_SEEDS_BYTES);
+    const ssize_t bytes = read(fd, line, LINE_BYTES);
     close(fd);
     if (bytes <= 0 || line[bytes - 1] != '\n')
         return false;
@@ -55,11 +58,13 @@ static bool is_address(const char *text)
            endpoint_parse(text, ENDPOINT_OF_NODE, &endpoint, why) && endpoint.name[0] == 0;
 }
 
-bool known_members_read(const char *folder, struct known_members *members)
+bool known_members_read(const char *folder, const char *cluster, struct known_members *members)
 {
-    char line[HOST_SEEDS_BYTES + 1], *rest = line;
+    char line[LINE_BYTES], *rest = line;
     TORC_ASSERT(members->count >= 1);
-    if (!read_line(folder, line) || strcmp(strsep(&rest, ","), members->address[0].text) != 0)
+    if (!read_line(folder, line) || strcmp(strsep(&rest, " "), cluster) != 0)
+        return false;
+    if (rest == NULL || strcmp(strsep(&rest, ","), members->address[0].text) != 0)
         return false;
     struct known_members all = *members;
     while (rest != NULL) {
@@ -72,7 +77,7 @@ bool known_members_read(const char *folder, struct known_members *members)
     return true;
 }
 
-static int replace(int folder, const struct known_members *members)
+static int replace(int folder, const char *cluster, const struct known_members *members)
 {
     char seeds[HOST_SEEDS_BYTES];
     known_members_join(members, seeds);
@@ -81,7 +86,7 @@ static int replace(int folder, const struct known_members *members)
     if (fd < 0)
         return errno;
     /* The service's umask would keep other users out. */
-    const bool is_fine = fchmod(fd, 0644) == 0 && dprintf(fd, "%s\n", seeds) > 0 &&
+    const bool is_fine = fchmod(fd, 0644) == 0 && dprintf(fd, "%s %s\n", cluster, seeds) > 0 &&
                          fsync(fd) == 0 &&
                          renameat(folder, KNOWN_MEMBERS_DRAFT, folder, KNOWN_MEMBERS_FILE) == 0;
     const int cause = is_fine ? 0 : errno;
@@ -89,14 +94,15 @@ static int replace(int folder, const struct known_members *members)
     return cause;
 }
 
-int known_members_write(const char *folder, const struct known_members *members)
+int known_members_write(
+    const char *folder, const char *cluster, const struct known_members *members)
 {
     const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return errno;
     int cause = 0;
     if (members->count > 1)
-        cause = replace(fd, members);
+        cause = replace(fd, cluster, members);
     else if (unlinkat(fd, KNOWN_MEMBERS_FILE, 0) != 0 && errno != ENOENT)
         cause = errno;
     close(fd);

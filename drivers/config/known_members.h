@@ -4,9 +4,9 @@
  * configuration lists only the members of the day when it was written. This file has the present
  * ones, and outlasts the node's process and a reboot.
  *
- * It is one line of seeds, with the node's own address first. It holds no secret, so everybody may
- * read it. The package hides data_dir from all other programs, so under systemd the file is in the
- * service's cache directory. Elsewhere it is in data_dir.
+ * It is one line: the cluster's name, a space, and seeds, with the node's own address first. It
+ * holds no secret, so everybody may read it. The package hides data_dir from all other programs, so
+ * under systemd the file is in the service's cache directory. Elsewhere it is in data_dir.
  */
 #ifndef CONFIG_KNOWN_MEMBERS_H
 #define CONFIG_KNOWN_MEMBERS_H
@@ -31,12 +31,13 @@ void known_members_join(const struct known_members *members, char seeds[HOST_SEE
 
 /*
  * Adds the addresses in a folder's file to a list that begins with the node's own. Returns false
- * if the file is missing or damaged, or begins with another address. Then it is of an earlier use
- * of this server, or of another node. Looks no name up.
+ * if the file is missing or damaged, or begins with another cluster or address. Then it is of an
+ * earlier use of this server, or of another node. Looks no name up.
  */
-bool known_members_read(const char *folder, struct known_members *members);
+bool known_members_read(const char *folder, const char *cluster, struct known_members *members);
 
 /* Replaces the file. A cluster of one node needs none. Returns 0 or an errno. */
-int known_members_write(const char *folder, const struct known_members *members);
+int known_members_write(
+    const char *folder, const char *cluster, const struct known_members *members);
 
 #endif

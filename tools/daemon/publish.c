@@ -46,7 +46,7 @@ static void look(struct torc_node *node)
     known_members_join(&members, seeds);
     if (members.count == 0 || strcmp(seeds, publisher.written) == 0)
         return;
-    const int error = known_members_write(publisher.folder, &members);
+    const int error = known_members_write(publisher.folder, node->config.cluster.name, &members);
     if (error == 0)
         memcpy(publisher.written, seeds, sizeof seeds);
     else if (error != publisher.logged_error)
