@@ -133,6 +133,14 @@ bool unreached_has(const struct membership *m, uint16_t slot)
            m->state.member[slot].state == STATE_UP;
 }
 
+bool unreached_holds_any(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (slot_set_has(&m->unreached.held, i) && state_is_usable(&m->state.member[i]))
+            return true;
+    return false;
+}
+
 /* Returns the first position from `from` on, in steps of `step`, whose member was reached. */
 static int find_reached(
     const struct membership *m, const struct plan_chain *chain, int from, int step)

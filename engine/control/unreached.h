@@ -41,6 +41,8 @@ void unreached_tell(const struct membership *m, struct text *status);
 void unreached_note(struct membership *m, uint16_t slot, const struct wire_heartbeat *heartbeat);
 /* True if this node leads, and holds that member back. */
 bool unreached_has(const struct membership *m, uint16_t slot);
+/* True if a member gets no replica yet only because of its test. That ends within seconds. */
+bool unreached_holds_any(const struct membership *m);
 /* Changes the target of a class so that no such member is a head or a tail, if others can be. */
 void unreached_spare_ends(
     const struct membership *m, const struct ring_class *class, struct plan_chain *target);

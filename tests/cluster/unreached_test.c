@@ -129,6 +129,49 @@ static void the_test_outlasts_restarts_and_spares_old_members(void **unused)
     world_destroy(world);
 }
 
+static void hand_over(struct world *world, unsigned to_id, unsigned heads_of_new)
+{
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = to_id});
+    for (unsigned ms = 0; ms < 1000; ms++) {
+        assert_int_equal(heads_of(world, NEW), heads_of_new);
+        for (uint32_t p = 0; p < world_newest(world)->places; p++) {
+            assert_false(state_is_paused(world_newest(world), p));
+            assert_int_equal(world_newest(world)->chain[p].joined, 0);
+        }
+        world_run(world, TALE_MS);
+    }
+    assert_int_equal(world_leader(world), to_id);
+}
+
+static void a_new_leader_moves_nothing(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){.workers = 1});
+    const unsigned first = world_leader(world), second = first % 3 + 1, third = second % 3 + 1;
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = second});
+    outlast_the_hold(world);
+    hand_over(world, third, 0); /* it has yet to hear of the test */
+    knock(world, 1, 0);
+    hand_over(world, first, 2);  /* it remembers the hold */
+    hand_over(world, second, 2); /* it remembers the test */
+    world_destroy(world);
+}
+
+/* The operator replaces a server: the new one is up, so the old one is drained. */
+static void a_drain_waits_for_the_end_of_the_hold(void **unused)
+{
+    (void)unused;
+    struct world *world = grown((struct world_config){0});
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_DRAIN, .id = 2, .first = 1});
+    for (unsigned ms = 0; ms < 20000; ms += 10) {
+        world_run(world, 10 * TALE_MS);
+        for (uint32_t p = 0; p < world_newest(world)->places; p++)
+            assert_in_range(world_newest(world)->chain[p].length, 3, 4);
+    }
+    assert_int_equal(state_replicas_of(world_newest(world), 1), 0);
+    world_destroy(world);
+}
+
 static void a_single_replica_stays_where_clients_reach_it(void **unused)
 {
     (void)unused;
@@ -192,6 +235,8 @@ TEST_GROUP(unreached)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_member_is_no_head_until_all_its_ports_are_reached),
         cmocka_unit_test(the_test_outlasts_restarts_and_spares_old_members),
+        cmocka_unit_test(a_new_leader_moves_nothing),
+        cmocka_unit_test(a_drain_waits_for_the_end_of_the_hold),
         cmocka_unit_test(a_single_replica_stays_where_clients_reach_it),
         cmocka_unit_test(knocks_end_the_hold_at_once),
         cmocka_unit_test(of_all_that_a_client_asks_only_its_pings_count),

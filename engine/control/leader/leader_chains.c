@@ -125,9 +125,9 @@ static void begin_planned(struct steps *steps, const struct ring_class *class)
     const uint32_t joins = set.paused                    ? 0
                            : set.count > m->config.joins ? set.count
                                                          : m->config.joins;
-    /* No drain shortens a chain while a lower quota is about to make room, or while no member can
-     * join. */
-    const bool keeps = capacity_quota_will_fall(m) || set.paused;
+    /* No drain shortens a chain while a lower quota is about to make room, while no member can
+     * join, or while a new member that may take the replica is held back (G6). */
+    const bool keeps = capacity_quota_will_fall(m) || set.paused || unreached_holds_any(m);
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
