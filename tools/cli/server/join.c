@@ -14,6 +14,7 @@
 
 #include <torc/version.h>
 
+#include "engine/base/assert.h"
 #include "engine/base/text.h"
 #include "engine/ring/naming.h"
 #include "engine/wire/level.h"
@@ -361,9 +362,11 @@ static enum entry enter(struct join *join)
         self->id, self->name, join->has_state ? "to" : "at", address_text(self->address).text);
     if (!join->is_member)
         return add_member(join, member);
+    const struct ring_member *known = member_of(join, self->id);
+    TORC_ASSERT(known != NULL);
     if (!join->has_state)
         (void)server_does(server, "take the place of", "taking the place of", member);
-    else if (!address_equals(member_of(join, self->id)->address, self->address))
+    else if (!address_equals(known->address, self->address))
         (void)server_does(server, "move", "moving", member);
     return ENTRY_MADE;
 }
