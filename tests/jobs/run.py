@@ -79,6 +79,7 @@ def run_step(step: Step, prepared: background.Prepared, results: Results) -> Non
     """Updates `results`. A result of the step as a whole has the empty name."""
     print(prepared.output, end="", flush=True)
     if prepared.failure:
+        print("its build has failed", flush=True)
         results[""] = "failed", f"\n{prepared.failure}"
     elif isinstance(step, Tests):
         run_tests(step, prepared.tests, results)
