@@ -175,11 +175,13 @@ static void note_question(
 }
 
 /* True for a REPLY packet with a jumbo fragment, the acknowledgement of one, or TOO_OLD or
- * TOO_LARGE for the results of a list, if a client has asked for such. */
+ * TOO_LARGE for the results of a list, if a client has asked for such. The same holds for
+ * WRONG_TYPE, which needs a collection. A call of release 0.1 would end as unknown then. */
 static bool reply_was_asked_for(const struct upgrades *upgrades, const struct wire_packet *header)
 {
     const uint8_t *at = (const uint8_t *)(header + 1);
     bool is_jumbo = header->length > WIRE_LENGTH_MAX, is_of_results = false;
+    bool is_of_collection = false;
     for (uint32_t i = 0; i < header->frames; i++) {
         const struct wire_frame *frame = (const void *)at;
         const struct wire_reply *reply = (const void *)at;
@@ -187,8 +189,12 @@ static bool reply_was_asked_for(const struct upgrades *upgrades, const struct wi
         is_of_results |=
             frame->type == WIRE_FRAME_REPLY &&
             (reply->status == TORC_STATUS_TOO_OLD || reply->status == TORC_STATUS_TOO_LARGE);
+        is_of_collection |=
+            frame->type == WIRE_FRAME_REPLY && reply->status == TORC_STATUS_WRONG_TYPE;
         at += frame->length;
     }
+    if (is_of_collection && fate_state(upgrades->fate)->level >= LEVEL_ACTIONS)
+        return true;
     return (is_jumbo && upgrades->is_jumbo_asked) || (is_of_results && upgrades->are_results_asked);
 }
 
