@@ -669,6 +669,26 @@ static void a_member_with_two_dead_links_goes_instead_of_its_neighbours(void **u
     }
 }
 
+/* The leader has lost one member, gets no data from the other, and is isolated with the last copy.
+ * Only the lagging member reaches both others, so it has to return and take the lead (P2). */
+static void a_member_does_not_lag_for_its_link_to_an_isolated_one(void **unused)
+{
+    (void)unused;
+    struct sick sick = sick_begin(world_shipped(), 20);
+    const unsigned centre = world_leader(sick.world);
+    const unsigned lagging = sick_follower(&sick, 1), lost = sick_follower(&sick, lagging);
+    struct cuts cuts = {.world = sick.world, .rest_ns = 10 * LEASE_NS};
+    suspect(&sick, lagging);
+    cuts.kind[lagging][centre] = CUT_DATA;
+    cuts.kind[lost][centre] = CUT_ALL;
+    assert_null(cuts_last(&cuts));
+    assert_true(state_is_isolated(state_member(world_newest(sick.world), centre)));
+    assert_false(lags(&sick, lagging));
+    assert_int_equal(world_leader(sick.world), lagging);
+    cuts_end(&cuts);
+    sick_end(&sick);
+}
+
 static void one_that_makes_progress_within_a_lease_stays(void **unused)
 {
     (void)unused;
@@ -871,6 +891,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_copy_ends_beside_frequent_stalls),
         cmocka_unit_test(a_stuck_member_that_cannot_be_spared_costs_two_leases),
         cmocka_unit_test(a_member_with_two_dead_links_goes_instead_of_its_neighbours),
+        cmocka_unit_test(a_member_does_not_lag_for_its_link_to_an_isolated_one),
         cmocka_unit_test(a_stuck_joiner_makes_way_long_before_data_away),
         cmocka_unit_test(chains_resume_once_a_deaf_last_member_is_stopped),
         cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),
