@@ -58,7 +58,7 @@ fuzz_restore = executable('fuzz-restore', kv_sources, kv_action_sources, kv_tree
   files('../../engine/wire/actions.c', '../../engine/wire/groups.c', '../../engine/wire/tx.c'),
   files('restore_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/hash.c',
     '../../engine/replication/session/session.c', '../../engine/replication/session/session_restore.c',
-    '../../engine/replication/session/session_window.c',
+    '../../engine/replication/session/session_window.c', '../../engine/replication/session/session_head.c',
     '../../engine/replication/session/session_apply.c', '../../engine/replication/session/session_snapshot.c',
     '../../engine/base/arena.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: [isal, xxhash, crypto],
