@@ -209,16 +209,34 @@ static void note_change(struct fate *fate, uint64_t index, uint64_t term)
         (struct fate_change){.index = index, .term = term, .at_ns = world_now_ns(fate->world)};
 }
 
-/* True if the member has started without a snapshot of the partition, since files were deleted. */
+/* True if the node's log of the partition ends before a split that its chain has completed. */
+static bool ends_before_split(const struct fate *fate, uint32_t place, const struct node *node)
+{
+    const uint32_t name = state_name_of(&fate->state, place);
+    const uint64_t begun = fate->before[place].begun;
+    const struct shared_kept *kept = shared_kept_named(&node->shared, name);
+    return kept != NULL && kept->begun < begun &&
+           fate_life(fate, name, kept->begun) == fate_life(fate, name, begun);
+}
+
+/*
+ * True if deleted files have left the member no copy of the partition. Either it has started
+ * without a snapshot, or the loss has cut its log off before a split (rule D5).
+ */
 static bool has_lost_files(
     const struct fate *fate, uint32_t place, const struct state_member *member)
 {
     if (!fate->may_lose_files || fate->before[place].restarted == 0)
         return false;
-    const struct restore *found = world_node(fate->world, member->id)->restore;
+    const struct node *node = world_node(fate->world, member->id);
+    const struct restore *found = node->restore;
     const uint32_t name = state_name_of(&fate->state, place);
     const uint32_t index = restore_index(found, (uint16_t)(name >> 16), (uint16_t)name);
-    return index == RESTORE_NONE || found->vnode[index].stream == 0;
+    if (index == RESTORE_NONE || found->vnode[index].stream == 0)
+        return true;
+    const struct restore_vnode *vnode = &found->vnode[index];
+    return found->stream[vnode->stream].damaged > vnode->base.batch &&
+           ends_before_split(fate, place, node);
 }
 
 /*
