@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/sim/faults/scenes.h"
 
+#include <stdlib.h>
+
 #include "engine/replication/log.h"
 #include "tests/harness/world_inside.h"
 #include "tests/sim/run_internal.h"
@@ -101,23 +103,65 @@ static void play_full_logs(struct run *run, struct prng *prng)
     admin_finish_upgrade(run->admin);
 }
 
+/* The worker on which each node has each partition. */
+struct homes {
+    uint32_t places;
+    uint16_t worker[][WORLD_NODES_MAX + 1]; /* by place and id: its number plus one, or 0 */
+};
+
+static struct homes *note_homes(const struct state *state)
+{
+    struct homes *homes = calloc(1, sizeof *homes + state->places * sizeof *homes->worker);
+    TORC_ASSERT(homes != NULL);
+    homes->places = state->places;
+    for (uint32_t p = 0; p < state->places; p++)
+        for (unsigned i = 0; i < state->chain[p].length + state->chain[p].joined; i++) {
+            const struct ring_replica replica = state_replicas(state, p)[i];
+            homes->worker[p][state->member[replica.member].id] = (uint16_t)(replica.worker + 1);
+        }
+    return homes;
+}
+
+/* A node that joins its chain on another worker erases its copy, which then cannot be the second
+ * log (N12). True if a chain waits for the absent holder because the power failed at that point. */
+static bool move_left_one_log(const struct state *state, const struct homes *before,
+    const struct homes *at_outage, unsigned absent)
+{
+    for (uint32_t p = 0; p < before->places && p < at_outage->places; p++) {
+        if (state_full_up(state, p) > 0 || !state_is_holder(state, p, state_slot(state, absent)))
+            continue;
+        for (unsigned id = 1; id <= WORLD_NODES_MAX; id++) {
+            const uint16_t from = before->worker[p][id], to = at_outage->worker[p][id];
+            if (from != 0 && to != 0 && from != to &&
+                state_consults(state, p, state_slot(state, id)))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* One node loses power just before the others. All but one of those return, and it does too. */
 static void play_uneven_power(struct run *run, struct prng *prng)
 {
     const unsigned first = draw_data_node(run, prng, 0), late = draw_data_node(run, prng, first);
     const bool remembers_dropped = fate_state(run->fate)->level >= LEVEL_0_6; /* rule N10 */
+    struct homes *before = note_homes(fate_state(run->fate));
     crash_under_load(run, first);
     world_run(run->world, (5 + prng_below(prng, 200)) * MS);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
         crash(run, id);
+    struct homes *at_outage = note_homes(fate_state(run->fate));
     HAPPENED(uneven_power, 1);
     world_run(run->world, prng_below(prng, 1000) * MS);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
         if (id != late)
             start(run, id);
     world_run(run->world, 2 * plan_data_away_ns(&run->plan));
-    if (run->plan.kind == PLAN_SHIPPED && has_one_class(run) && remembers_dropped)
+    if (run->plan.kind == PLAN_SHIPPED && has_one_class(run) && remembers_dropped &&
+        !move_left_one_log(fate_state(run->fate), before, at_outage, late))
         progress_demand(run->progress, PROBE_WRITES);
+    free(before);
+    free(at_outage);
 }
 
 /* One node restarts with a file that lacks the keys of a new cluster, and comes to lead. */
