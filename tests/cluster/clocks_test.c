@@ -389,6 +389,28 @@ static void a_leader_that_keeps_pausing_stays_sure_of_the_time(void **state)
     world_destroy(scene.world);
 }
 
+/* A member that is behind does not confirm the leader's time, and only a GRANT would correct it. */
+static void a_pausing_leader_regains_the_time_beside_a_late_member(void **state)
+{
+    (void)state;
+    struct scene scene = on_disk(31);
+    const unsigned leader = world_leader(scene.world);
+    const struct membership *m = world_node(scene.world, leader)->control->membership;
+    struct membership *late = world_node(scene.world, leader % 3 + 1)->control->membership;
+    const uint64_t end_ns = put_for(&scene, scene.key, 2000);
+    for (unsigned i = 0; i < 22; i++) {
+        world_pause(scene.world, leader, 45 * MS);
+        world_run(scene.world, 10 * MS);
+        if (i == 0)
+            cluster_clock_set(&late->clocks.own, late->clocks.own.likely_ns - 40 * MS);
+        world_run(scene.world, (35 + 30) * MS);
+        assert_int_equal(world_leader(scene.world), leader);
+        assert_true(cluster_clock_is_sure(&m->clocks.own));
+    }
+    ends_at(&scene, scene.key, end_ns, 30 + 40);
+    world_destroy(scene.world);
+}
+
 static void a_cluster_survives_a_start_in_the_far_future(void **state)
 {
     (void)state;
@@ -635,6 +657,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_chain_that_is_too_short_for_writes_follows_the_clocks),
         cmocka_unit_test(a_wrong_clock_between_two_settings_is_not_followed),
         cmocka_unit_test(a_leader_that_keeps_pausing_stays_sure_of_the_time),
+        cmocka_unit_test(a_pausing_leader_regains_the_time_beside_a_late_member),
     };
     return GROUP_RUN(tests);
 }

@@ -244,6 +244,27 @@ static bool is_confirmed_by_all(const struct membership *m)
     return count > 1 && count >= majority(m);
 }
 
+/* Each pause begins the round again, so a leader that pauses often may lose track of the time
+ * although all other members know it. It then takes their votes after half a round. Votes only rise
+ * during a round, so this ends no key earlier than a whole round would. */
+static bool may_shorten_round(const struct membership *m, uint64_t lasted_ns)
+{
+    const bool was_interrupted = m->clocks.wait_ns != m->clocks.round_ns;
+    if (!was_interrupted || cluster_clock_is_sure(&m->clocks.own) ||
+        lasted_ns < CLOCK_ROUND_HEARTBEATS / 2 * m->config.heartbeat_ns)
+        return false;
+    uint32_t count = 1;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        if (m->state.member[i].state != STATE_UP || i == own_slot(m))
+            continue;
+        const struct member_clock *clock = clock_heard(m, i);
+        if (clock == NULL || !clock->sure || clock->time_ns == CLOCK_NONE)
+            return false;
+        count++;
+    }
+    return count > 1 && count >= majority(m);
+}
+
 static void set_time(struct membership *m, int64_t time_ns)
 {
     const uint64_t positive_ns = (uint64_t)higher(time_ns, MS_NS);
@@ -345,7 +366,7 @@ void clock_vote_step(struct membership *m)
         return;
     clocks->look_ns = now_ns + m->config.heartbeat_ns / 2;
     if (settles) {
-        if (is_complete || is_confirmed_by_all(m))
+        if (is_complete || is_confirmed_by_all(m) || may_shorten_round(m, lasted_ns))
             settle(m);
     } else if (lasted_ns >= ROUND_SETTLED_NS) {
         if (clocks->settled) {
