@@ -15,6 +15,7 @@ struct call {
     struct call *next;       /* of the same key */
     struct call *next_spare; /* see match_writes */
     bool is_explained;       /* its answer, by this life or an earlier one */
+    bool has_claimed;        /* a write of the life that is being checked */
 };
 
 /* One key in one life of its partition. */
@@ -145,15 +146,29 @@ static bool may_have_caused(
            EXCUSED(write_outlasts_loss, state->from_ns <= op->end_ns && outlasts_loss(check, op));
 }
 
+/* Below level 3, versions repeat after a loss. A call that outlasts this life may then name a write
+ * of the next one that looks like one of this life, so the calls that ended here claim first. */
+static void claim_writes(const struct check *check)
+{
+    const uint64_t to_ns = check->span->to_ns;
+    for (struct call *call = check->calls; call != NULL; call = call->next)
+        call->has_claimed =
+            has_written(call->op) && call->op->end_ns <= to_ns && claim(check, call->op);
+    for (struct call *call = check->calls; call != NULL; call = call->next)
+        if (has_written(call->op) && call->op->start_ns <= to_ns && call->op->end_ns > to_ns)
+            call->has_claimed = claim(check, call->op);
+}
+
 /* Gives each write in the log a call of its own. Those that succeeded name their versions. The
  * other calls are spare, and may explain the writes that are left. */
 static void match_writes(const struct check *check)
 {
     struct call *spare = NULL, **link = &spare;
+    claim_writes(check);
     for (struct call *call = check->calls; call != NULL; call = call->next) {
         if (call->op->kind == HISTORY_GET || call->op->start_ns > check->span->to_ns)
             continue;
-        if (has_written(call->op) && claim(check, call->op)) {
+        if (call->has_claimed) {
             call->is_explained = true;
         } else {
             *link = call;
