@@ -19,6 +19,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/sick.h"
+#include "tests/harness/tale.h"
 #include "tests/harness/upgrade.h"
 #include "tests/harness/world_inside.h"
 
@@ -689,6 +690,40 @@ static void a_member_does_not_lag_for_its_link_to_an_isolated_one(void **unused)
     sick_end(&sick);
 }
 
+static bool is_chosen(struct world *world, void *id)
+{
+    const struct membership *m = world_node(world, world_leader(world))->control->membership;
+    return choice_isolates(&m->isolation.choice.member[state_slot(&m->state, *(unsigned *)id)]);
+}
+
+/* Without max_lag, the deaf member stays in its chains until it is isolated. If its link came back
+ * just before that, a leaver would finish, and the chain would become read-only (rule 16). */
+static void a_drain_does_not_count_on_a_member_that_is_about_to_be_isolated(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.max_lag_ns = 0;
+    config.protect = 0; /* tale_operate does not sign */
+    config.key_files = false;
+    struct sick sick = sick_begin(config, 200);
+    unsigned deaf = sick_follower(&sick, 1);
+    const unsigned drained = sick_follower(&sick, deaf);
+    world_lose_if(sick.world, is_data_to, &deaf);
+    assert_true(world_run_until(sick.world, is_chosen, &deaf, 5000 * MS));
+    tale_operate(
+        sick.world, &(struct wire_admin){.verb = WIRE_VERB_DRAIN, .id = drained, .first = 1});
+    for (unsigned ms = 0; ms < 4000; ms += 10) {
+        sick_run(&sick, 10 * MS);
+        for (uint32_t p = 0; p < world_newest(sick.world)->places; p++) {
+            assert_int_equal(world_newest(sick.world)->chain[p].leaver, 0);
+            assert_in_range(state_full_up(world_newest(sick.world), p), 2, 3);
+        }
+    }
+    assert_true(state_member(world_newest(sick.world), drained)->flags & STATE_DRAINING);
+    assert_true(state_is_isolated(state_member(world_newest(sick.world), deaf)));
+    sick_end(&sick);
+}
+
 static void one_that_makes_progress_within_a_lease_stays(void **unused)
 {
     (void)unused;
@@ -892,6 +927,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_stuck_member_that_cannot_be_spared_costs_two_leases),
         cmocka_unit_test(a_member_with_two_dead_links_goes_instead_of_its_neighbours),
         cmocka_unit_test(a_member_does_not_lag_for_its_link_to_an_isolated_one),
+        cmocka_unit_test(a_drain_does_not_count_on_a_member_that_is_about_to_be_isolated),
         cmocka_unit_test(a_stuck_joiner_makes_way_long_before_data_away),
         cmocka_unit_test(chains_resume_once_a_deaf_last_member_is_stopped),
         cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),

@@ -89,8 +89,32 @@ uint8_t copies_minimum(const struct membership *m, const struct ring_class *clas
                                                                        : class->min_members);
 }
 
+/* The plan counts a member until it is isolated, which takes seconds after it has been chosen. */
+bool copies_await_isolation(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct state *state = &m->state;
+    const struct choice_member *chosen = m->isolation.choice.member;
+    if (!is_drained(&state->member[slot]) || choice_isolates(&chosen[slot]) ||
+        state_position(state, place, slot) < 0)
+        return false;
+    unsigned going = 0, staying = 0;
+    for (unsigned i = 0; i < state->chain[place].length; i++) {
+        const uint16_t other = state_replicas(state, place)[i].member;
+        if (other == slot || state_is_isolated(&state->member[other]))
+            continue;
+        if (choice_isolates(&chosen[other]))
+            going++;
+        else
+            staying++;
+    }
+    return going > 0 && staying < state_class_of(state, place)->min_members;
+}
+
 bool copies_hold(const struct membership *m, uint16_t slot)
 {
+    for (uint32_t p = 0; is_drained(&m->state.member[slot]) && p < m->state.places; p++)
+        if (copies_await_isolation(m, p, slot))
+            return true;
     return is_drained(&m->state.member[slot]) && too_few_after(m, slot) &&
            has_shared_copy(&m->state, slot) && drains_wait(m);
 }

@@ -258,6 +258,9 @@ const struct state_member *copies_endangered(const struct membership *m, uint16_
 uint8_t copies_minimum(const struct membership *m, const struct ring_class *class);
 /* True if the drain of this member cannot end because of that. */
 bool copies_hold(const struct membership *m, uint16_t slot);
+/* True if that drained member has to stay in the chain, which would otherwise have min_members only
+ * by counting a member that has been chosen for isolation. */
+bool copies_await_isolation(const struct membership *m, uint32_t place, uint16_t slot);
 /* Call after each command. `forced`: by an operator, who accepts one copy for all present drains.
  */
 void copies_applied(struct membership *m, bool forced);

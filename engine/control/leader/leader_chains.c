@@ -84,6 +84,8 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         return;
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
+    if (step->action == PLAN_LEAVE && copies_await_isolation(m, place, step->member))
+        return;
     if (step->action == PLAN_JOIN && !copy_table_is_reported(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN && state_lag_bars_join(&m->state, place, step->member))
