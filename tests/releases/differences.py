@@ -30,5 +30,10 @@ DIFFERENCES: dict[str, dict[str, dict[str, str]]] = {
                 "The proxy drops an unsent write of a client that has left, once a later command uses its key. "
                 "Such a write used to overwrite later, acknowledged ones."},
     },
-    "0.6.0": {},
+    "0.6.0": {
+        "lab-backup-rounds": {
+            'assert json.loads(said)["keys"] == 1':
+                "A key that is too large for its cache now counts as left out. It used to count as restored, "
+                "although the cache had evicted it at once."},
+    },
 }
