@@ -224,11 +224,10 @@ static bool majority_agrees(const struct membership *m, uint32_t count, int64_t 
            majority(m);
 }
 
-/* True if all other members that are up have confirmed the leader's time in this round. More votes
- * would change nothing, and a leader that pauses often might never run for a whole round. */
-static bool is_confirmed_by_all(const struct membership *m)
+/* True if all other members that are up have voted in this round and are sure of the time, and if
+ * they are a majority with the leader. */
+static bool all_others_are_sure(const struct membership *m)
 {
-    const int64_t own_ns = (int64_t)m->clocks.own.likely_ns;
     uint32_t count = 1;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         if (m->state.member[i].state != STATE_UP || i == own_slot(m))
@@ -236,12 +235,26 @@ static bool is_confirmed_by_all(const struct membership *m)
         const struct member_clock *clock = clock_heard(m, i);
         if (clock == NULL || !clock->sure || clock->time_ns == CLOCK_NONE)
             return false;
-        const int64_t vote_ns = vote_of(m, clock);
-        if (vote_ns < own_ns || vote_ns >= own_ns + DELAY_NS)
-            return false;
         count++;
     }
     return count > 1 && count >= majority(m);
+}
+
+/* True if all other members that are up have confirmed the leader's time in this round. More votes
+ * would change nothing, and a leader that pauses often might never run for a whole round. */
+static bool is_confirmed_by_all(const struct membership *m)
+{
+    const int64_t own_ns = (int64_t)m->clocks.own.likely_ns;
+    if (!all_others_are_sure(m))
+        return false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        if (m->state.member[i].state != STATE_UP || i == own_slot(m))
+            continue;
+        const int64_t vote_ns = vote_of(m, &m->clocks.member[i]);
+        if (vote_ns < own_ns || vote_ns >= own_ns + DELAY_NS)
+            return false;
+    }
+    return true;
 }
 
 /* Each pause begins the round again, so a leader that pauses often may lose track of the time
@@ -250,19 +263,10 @@ static bool is_confirmed_by_all(const struct membership *m)
 static bool may_shorten_round(const struct membership *m, uint64_t lasted_ns)
 {
     const bool was_interrupted = m->clocks.wait_ns != m->clocks.round_ns;
-    if (!was_interrupted || cluster_clock_is_sure(&m->clocks.own) ||
-        lasted_ns < CLOCK_ROUND_HEARTBEATS / 2 * m->config.heartbeat_ns)
+    if (!was_interrupted || cluster_clock_is_sure(&m->clocks.own))
         return false;
-    uint32_t count = 1;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        if (m->state.member[i].state != STATE_UP || i == own_slot(m))
-            continue;
-        const struct member_clock *clock = clock_heard(m, i);
-        if (clock == NULL || !clock->sure || clock->time_ns == CLOCK_NONE)
-            return false;
-        count++;
-    }
-    return count > 1 && count >= majority(m);
+    return lasted_ns >= CLOCK_ROUND_HEARTBEATS / 2 * m->config.heartbeat_ns &&
+           all_others_are_sure(m);
 }
 
 static void set_time(struct membership *m, int64_t time_ns)
