@@ -2,7 +2,7 @@
 #
 # The programs are linked here, so that they are build/tools/NAME.
 subdir('common')
-torcd = executable('torcd', files('daemon/main.c', 'daemon/again.c', 'daemon/publish.c', 'daemon/probe/probe.c', 'daemon/probe/syncs.c', 'daemon/probe/traffic.c', 'common/notify.c'),
+torcd = executable('torcd', files('daemon/main.c', 'daemon/again.c', 'daemon/publish.c', 'daemon/restart_request.c', 'daemon/probe/probe.c', 'daemon/probe/syncs.c', 'daemon/probe/traffic.c', 'common/notify.c'),
   c_args: '-D_GNU_SOURCE', link_whole: has_dpdk ? net_dpdk_client : [],
   dependencies: [host_dep, http_dep, options_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))

@@ -6,8 +6,10 @@ torc server restart, on one server and on four. Needs root.
 """
 import json
 import os
+import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines import Machine, enter_namespaces
@@ -44,6 +46,16 @@ def with_systemctl(server: Machine, restart: str) -> str:
     return f"PATH=$PWD:$PATH {RESTART}"
 
 
+def once_spared(server: Machine, command: str) -> subprocess.CompletedProcess[str]:
+    """On a busy machine, another node may lag just when this one is to go. The refusal is right."""
+    for _ in range(10):
+        settle(server)
+        done = server.attempt(command)
+        if "too few copies" not in done.stdout:
+            break
+    return done
+
+
 def a_bad_file_stops_nothing(server: Machine) -> None:
     server.run(f"cp {FILE} good.yaml")
     for edit, words in (("s/^data_dir/data_dri/", "data_dri"), ("s/640MiB/9MiB/", "memory.total"),
@@ -74,7 +86,7 @@ def transfers_pause_while_the_node_is_away(server: Machine) -> None:
     command = with_systemctl(server, """systemctl stop torcd; torc put away 1 --timeout 30
         torc transfers --json --timeout 30 >away.json; systemctl start torcd
         until torc status --check >/dev/null 2>&1; do sleep 0.2; done""")
-    result = json.loads(server.run(command + " --json"))
+    result = json.loads(once_spared(server, command + " --json").stdout)
     assert result["done"] and result["steps"] == ["pausing transfers", "restarting torcd", "resuming transfers",
                                                   "node 1 is ready, and the next node may be restarted"], result
     assert json.loads((server.home / "away.json").read_text())["limits"]["paused"] and not is_paused(server)
@@ -85,14 +97,39 @@ def transfers_resume_however_the_command_ends(server: Machine) -> None:
                            ("kill -TERM $PPID; exec sleep 600", "interrupted")):
         settle(server)
         # A test may be started with SIGINT ignored.
-        done = server.attempt(with_systemctl(server, restart).replace(" torc ", " env --default-signal=INT torc "))
+        command = with_systemctl(server, restart).replace(" torc ", " env --default-signal=INT torc ")
+        done = server.attempt(command + " --force")  # without a handover, so that the node stays
         assert done.returncode == 1 and words in done.stdout and "resuming transfers" in done.stdout, done
         assert not is_paused(server)
 
 
+def a_node_that_has_left_in_vain_ends_with_an_error(server: Machine) -> None:
+    """systemd would then start it again."""
+    done = once_spared(server, with_systemctl(server, "exit 1"))
+    assert done.returncode == 1 and "restart torcd has failed" in done.stdout, done
+    server.run("flock /run/torcd.lock true; tail -n 3 ../log | grep 'after which systemd starts it again'")
+    server.run("systemctl start torcd")
+
+
+def simultaneous_commands_lose_no_key(servers: list[Machine]) -> None:
+    """The status shows each node as safe to stop, but not all of them together are."""
+    first = servers[0]
+    first.run("torc bucket create notes --durability memory --partitions 4 --timeout 30")
+    first.run("for i in $(seq 20); do torc put --bucket notes key$i $i --timeout 30; done")
+    settle(first)
+    with ThreadPoolExecutor(len(servers)) as pool:
+        results = list(pool.map(lambda server: server.attempt(RESTART), servers))
+    refused = [done for done in results if done.returncode != 0]
+    assert refused, results
+    assert all("is not restarted" in done.stdout and "restarting" not in done.stdout for done in refused), refused
+    settle(first)
+    first.run("for i in $(seq 20); do [ $(torc get --bucket notes key$i --timeout 30) = $i ]; done")
+    first.run("torc bucket remove notes --force --timeout 30")
+
+
 def an_operators_pause_stays(server: Machine) -> None:
     server.run("torc transfers pause --timeout 30")
-    said = server.attempt(with_systemctl(server, "exit 1")).stdout
+    said = server.attempt(with_systemctl(server, "exit 1") + " --force").stdout
     assert "paused already" in said and "resuming" not in said and is_paused(server), said
 
 
@@ -125,6 +162,8 @@ def main() -> None:
             settle(first)
             transfers_pause_while_the_node_is_away(first)
             transfers_resume_however_the_command_ends(first)
+            a_node_that_has_left_in_vain_ends_with_an_error(first)
+            simultaneous_commands_lose_no_key(servers)
             an_operators_pause_stays(first)
             a_needed_node_keeps_running(first, servers[1])
             assert first.repeat("torc get fruit") == "apple\n"

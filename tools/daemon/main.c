@@ -27,6 +27,7 @@
 #include "tools/daemon/http/http.h"
 #include "tools/daemon/probe/probe.h"
 #include "tools/daemon/publish.h"
+#include "tools/daemon/restart_request.h"
 
 #define DRAIN_MS         5000u
 #define SECOND_SIGNAL_MS 100
@@ -238,6 +239,12 @@ static int leave_to_resize(struct torc_node *node, struct resizing *resizing)
 
 /* ---- the service manager ---- */
 
+/* Other programs look only at the node of the default file. */
+static bool is_the_servers_node(const struct arguments *arguments)
+{
+    return strcmp(arguments->config, HOST_CONFIG_DEFAULT) == 0;
+}
+
 /* A start can take long, so each step extends the manager's timeout. */
 static void show_progress(void *context, const char *line)
 {
@@ -260,18 +267,22 @@ static void notify_state(const struct notify *notify, const struct torc_node *no
     notify_status(notify, state);
 }
 
+enum stop_cause { STOP_BY_SIGNAL, STOP_TO_RESIZE, STOP_BY_ABANDONED_RESTART };
+
 /*
- * Returns when the node is to stop, and true if it is to start again. Until then, feeds the service
- * manager's watchdog while all threads make progress. If one hangs, the manager ends the process,
- * and the other nodes take over.
+ * Returns when the node is to stop. Until then, feeds the service manager's watchdog while all
+ * threads make progress. If one hangs, the manager ends the process, and the other nodes take over.
  */
-static bool await_stop(struct signals *signals, const struct notify *notify, struct torc_node *node,
-    const struct arguments *arguments)
+static enum stop_cause await_stop(struct signals *signals, const struct notify *notify,
+    struct torc_node *node, const struct arguments *arguments)
 {
+    struct restart_request restart = {.listener = -1, .connection = -1};
     struct resizing resizing = {.refusals = arguments->may_start_again ? 0 : LEAVE_TRIES};
     bool has_started = false;
     char last[STATE_BYTES] = "";
     struct timespec until;
+    if (is_the_servers_node(arguments))
+        restart_request_listen(&restart, node);
     do {
         if (!has_started) {
             has_started = !arguments->notifies_ready || torc_node_is_ready(node, NULL, 0);
@@ -282,9 +293,13 @@ static bool await_stop(struct signals *signals, const struct notify *notify, str
         notify_state(notify, node, last);
         if (notify->watchdog_ns > 0 && host_still_ns(node) < notify->watchdog_ns / 2)
             notify_send(notify, "WATCHDOG=1");
-        const int left = leave_to_resize(node, &resizing);
+        restart_request_step(&restart, node, DRAIN_MS);
+        if (restart.phase == RESTART_ABANDONED)
+            return STOP_BY_ABANDONED_RESTART;
+        const int left =
+            restart.phase == RESTART_NOT_ASKED ? leave_to_resize(node, &resizing) : -TORC_EAGAIN;
         if (left == 0)
-            return true;
+            return STOP_TO_RESIZE;
         const uint64_t often_ns = left == -TORC_EAGAIN ? LEAVE_STEP_NS : notify->watchdog_ns / 4;
         const uint64_t pause_ns = often_ns > 0 && often_ns < LOOK_NS ? often_ns : LOOK_NS;
         clock_gettime(CLOCK_MONOTONIC, &until);
@@ -292,7 +307,7 @@ static bool await_stop(struct signals *signals, const struct notify *notify, str
         until.tv_sec += until.tv_nsec / 1000000000;
         until.tv_nsec %= 1000000000;
     } while (sem_clockwait(&signals->stop, CLOCK_MONOTONIC, &until) != 0);
-    return false;
+    return STOP_BY_SIGNAL;
 }
 
 static int run(struct torc_node *node, const struct arguments *arguments, bool *starts_again)
@@ -319,10 +334,10 @@ static int run(struct torc_node *node, const struct arguments *arguments, bool *
     (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
     /* This thread stays off the workers' processors, too. */
     (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
-    if (strcmp(arguments->config, HOST_CONFIG_DEFAULT) == 0) /* programs look at no other node */
+    if (is_the_servers_node(arguments))
         publish_start(node);
-    const bool resizes = await_stop(&signals, &notify, node, arguments);
-    if (resizes) {
+    const enum stop_cause stop = await_stop(&signals, &notify, node, arguments);
+    if (stop == STOP_TO_RESIZE) {
         host_trace(&node->trace, "torcd starts again, to take memory for the cluster's partitions");
         show_progress(&notify, "starting again");
     } else {
@@ -330,8 +345,14 @@ static int run(struct torc_node *node, const struct arguments *arguments, bool *
     }
     publish_end();
     torc_node_stop(node, DRAIN_MS);
-    *starts_again = resizes && !release_signals(&signals);
-    return EXIT_SUCCESS;
+    if (stop == STOP_BY_SIGNAL || release_signals(&signals))
+        return EXIT_SUCCESS;
+    *starts_again = stop == STOP_TO_RESIZE;
+    if (*starts_again)
+        return EXIT_SUCCESS;
+    complain("torc server restart has not stopped this node after its handover, so torcd exits "
+             "with an error, after which systemd starts it again");
+    return EXIT_FAILURE;
 }
 
 static void tell_unresolved(const struct host_config *config)

@@ -6,20 +6,26 @@
  * whether the cluster can spare the node. If the other members would begin to rebuild replicas that
  * the node still has on its disk, it pauses transfers. No failure is repaired during that pause, so
  * the pause ends as soon as the node is up, another member fails, or the command ends for any
- * reason. restart_wait.c follows the node from there.
+ * reason. torcd then leaves its chains, unless another node has begun to stop since the check. Only
+ * then does systemd restart it, and restart_wait.c follows the node from there.
  */
+#include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
+#include <torc/node.h>
 #include <torc/transfers.h>
 
 #include "drivers/config/config_seeds.h"
 #include "engine/control/leader/safe_stop.h"
 #include "lib/client/client_host.h"
 #include "tools/cli/server/restart.h"
+#include "tools/common/handover.h"
 
-#define RESUME_NS UINT64_C(30000000000) /* for a leader to confirm the end of the pause */
+#define RESUME_NS   UINT64_C(30000000000)  /* for a leader to confirm the end of the pause */
+#define HANDOVER_NS UINT64_C(120000000000) /* for torcd's answer */
 
 static volatile sig_atomic_t has_signal;
 
@@ -139,6 +145,7 @@ static bool may_stop(struct restart *restart)
     }
     if (loss[0] != 0) /* the operator has accepted that with on_loss: empty */
         cli_say(server->cli, "warning: %s", loss);
+    restart->needs_handover = !server->cli->force && !server->options.is_dry_run;
     return true;
 }
 
@@ -235,6 +242,36 @@ bool restart_resume(struct restart *restart)
     return true;
 }
 
+/* ---- the handover ---- */
+
+/* Returns once the node has left its chains. False if it serves on. */
+static bool hand_over(struct restart *restart)
+{
+    struct server *server = restart->server;
+    const struct sockaddr_un address = handover_address(server->own.process);
+    const uint64_t until_ns = cli_now_ns() + HANDOVER_NS;
+    char why[TORC_NODE_ERROR_BYTES + 1] = "";
+    const int fd = restart->handover = socket(AF_UNIX, HANDOVER_SOCKET_TYPE, 0);
+    if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof address) != 0) {
+        if (errno == ECONNREFUSED)
+            return true; /* a release before 0.7 has no such socket */
+        snprintf(why, sizeof why, "torcd cannot be asked to hand over: %s", strerror(errno));
+        return refuse(restart, why);
+    }
+    if (handover_peer(fd).pid != server->own.process)
+        return refuse(restart, "another process has taken the socket of torcd");
+    while (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SERVER_POLL_NS / 1000000) <= 0) {
+        if (restart_is_interrupted() || cli_now_ns() >= until_ns)
+            return SERVER_FAIL(server, CLI_NO,
+                "%s during the handover; if the node completes it, systemd restarts it: see "
+                "systemctl status torcd",
+                restart_is_interrupted() ? "interrupted" : "timed out");
+    }
+    if (recv(fd, why, sizeof why - 1, 0) <= 0)
+        return refuse(restart, "torcd has not answered; run this command as root");
+    return why[0] == 0 || refuse(restart, why);
+}
+
 /* ---- the command ---- */
 
 static void instruct(struct server *server, bool pauses)
@@ -266,6 +303,8 @@ static bool carry_out(struct restart *restart)
         pause_transfers(restart);
     if (restart_is_interrupted())
         return SERVER_FAIL(server, CLI_NO, "interrupted before the restart");
+    if (restart->needs_handover && !hand_over(restart))
+        return false;
     if (!systemd_begin_restart(server, &restart->systemctl))
         return false;
     if (!server->options.is_dry_run)
@@ -277,10 +316,12 @@ static bool carry_out(struct restart *restart)
 
 bool server_restart(struct server *server)
 {
-    struct restart restart = {.server = server};
+    struct restart restart = {.server = server, .handover = -1};
     const bool is_fine = check(&restart) && carry_out(&restart);
     const bool has_resumed = restart_resume(&restart);
     systemd_abandon(&restart.systemctl);
+    if (restart.handover >= 0)
+        (void)close(restart.handover);
     status_free(&restart.status);
     torc_client_close(restart.client);
     return is_fine && has_resumed;

@@ -14,6 +14,8 @@ struct restart {
     struct torc_client *client;
     struct status status; /* of the last look */
     pid_t systemctl;      /* that restarts the node; 0: none runs */
+    int handover;         /* the connection to torcd (tools/common/handover.h); -1: none */
+    bool needs_handover;  /* the node serves, and was found safe to stop */
     bool is_forced;       /* a check has failed */
     bool has_paused;      /* this command has paused transfers, and has yet to resume them */
 };
