@@ -430,7 +430,9 @@ static void choose_serving(struct choosing *c)
  * Rule G8 (Copies). If all cuts touch one member of a cluster with at least three voters, at most
  * one data node stops serving. If they all touch a witness, none does after the handover. This also
  * holds after an earlier fault has left members isolated, unless the member that the cuts touch has
- * the only copy of a chain. With other cuts, more members than necessary may be isolated.
+ * the only copy of a chain. With other cuts, more members than necessary may be isolated. With a
+ * higher min_members, writes come first: the member keeps out two that an earlier fault has
+ * isolated, if one of its chains would take no writes without it.
  *
  * Rule G9 (Changes end). Rows do not depend on who leads, and each handover raises the leader's
  * rank.
