@@ -48,6 +48,19 @@ const char *segment_describe(const struct segment_folder *folder, uint32_t strea
     return calls_describe(folder->path, name, error);
 }
 
+/*
+ * True if the file has just so many names, and no other descriptor. An operator may have linked it
+ * elsewhere, or the scrubber may be reading it. The kernel grants a write lease only to a file's
+ * sole user. If that lease is broken it sends a signal, so this asks for one that is ignored by
+ * default.
+ */
+static bool is_sole_user(int fd, nlink_t names)
+{
+    struct stat file;
+    return fstat(fd, &file) == 0 && file.st_nlink == names && fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
 /* ---- spares ---- */
 
 static int segment_open_new(const struct segment_folder *folder, const char *name)
@@ -72,14 +85,19 @@ void segment_spare_drop(
     *spare = (struct segment_spare){.fd = -1};
 }
 
+static int spare_open(const struct segment_folder *folder, uint32_t stream)
+{
+    char name[SEGMENT_NAME];
+    spare_name(name, stream);
+    const int flags = O_RDWR | O_NOFOLLOW | (folder->direct ? O_DIRECT : 0);
+    return calls_open(folder->faults, folder->fd, name, flags);
+}
+
 void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, uint64_t bytes,
     struct segment_spare *spare)
 {
-    char name[SEGMENT_NAME];
     struct stat file;
-    spare_name(name, stream);
-    const int flags = O_RDWR | O_NOFOLLOW | (folder->direct ? O_DIRECT : 0);
-    *spare = (struct segment_spare){.fd = calls_open(folder->faults, folder->fd, name, flags)};
+    *spare = (struct segment_spare){.fd = spare_open(folder, stream)};
     /* After a crash in segment_start, the file may be a segment under a second name. */
     const bool is_usable = spare->fd >= 0 && fstat(spare->fd, &file) == 0 && file.st_nlink == 1 &&
                            (uint64_t)file.st_size == bytes &&
@@ -87,6 +105,22 @@ void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, u
     if (!is_usable)
         segment_spare_drop(folder, stream, spare);
     spare->bytes = bytes;
+}
+
+void segment_spare_adopt(
+    const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare)
+{
+    *spare = (struct segment_spare){.fd = spare_open(folder, stream)};
+    const off_t bytes = spare->fd >= 0 ? lseek(spare->fd, 0, SEEK_END) : 0;
+    /* Until the directory is synced, a power failure could give the file its former name back. */
+    if (bytes <= 0 || bytes % TORC_DISK_BLOCK != 0 || !is_sole_user(spare->fd, 1) ||
+        calls_sync(folder->faults, folder->fd) != 0) {
+        segment_spare_drop(folder, stream, spare);
+        return;
+    }
+    spare->bytes = (uint64_t)bytes;
+    while (segment_spare_step(folder, stream, spare))
+        continue;
 }
 
 struct spares_forget {
@@ -99,7 +133,8 @@ static bool forget_spare(void *context, const char *name)
     const struct spares_forget *forget = context;
     char again[SEGMENT_NAME];
     uint32_t stream;
-    if (sscanf(name, "%" SCNu32 ".spare", &stream) != 1 || stream < forget->first)
+    if (sscanf(name, "%" SCNu32 ".spare", &stream) != 1 || stream < forget->first ||
+        stream == TORC_DISK_STREAM_COPY)
         return true;
     spare_name(again, stream);
     if (strcmp(name, again) == 0)
@@ -149,9 +184,9 @@ int segment_start(const struct segment_folder *folder, const struct torc_disk_re
     char name[SEGMENT_NAME], old[SEGMENT_NAME];
     segment_name(name, request->stream, request->segment, request->batch);
     spare_name(old, request->stream);
-    if (spare->fd >= 0 && calls_is_missing(folder->fd, old))
+    if (spare->fd >= 0 && (spare->bytes != request->reserve || calls_is_missing(folder->fd, old)))
         segment_spare_drop(folder, request->stream, spare);
-    const bool takes_spare = spare->fd >= 0 && spare->bytes == request->reserve;
+    const bool takes_spare = spare->fd >= 0;
     const int fd = takes_spare ? spare->fd : segment_open_new(folder, name);
     if (fd < 0)
         return segment_failed(folder, name, fd);
@@ -202,16 +237,13 @@ static bool find_segment(void *context, const char *name)
     return false;
 }
 
-/*
- * True if the file has no name and no other descriptor. An operator may have linked it elsewhere,
- * or the scrubber may be reading it. The kernel grants a write lease only to a file's sole user. If
- * that lease is broken it sends a signal, so this asks for one that is ignored by default.
- */
-static bool segment_is_orphan(int fd)
+void segment_link_as_spare(const struct segment_folder *folder, uint32_t stream, uint64_t segment)
 {
-    struct stat file;
-    return fstat(fd, &file) == 0 && file.st_nlink == 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 &&
-           fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+    struct segment_find find = {.stream = stream, .segment = segment};
+    char name[SEGMENT_NAME];
+    spare_name(name, stream);
+    if (calls_names(folder->faults, folder->fd, find_segment, &find) == 0 && find.name[0] != '\0')
+        (void)calls_link(folder->faults, folder->fd, find.name, name);
 }
 
 int segment_delete(
@@ -226,7 +258,7 @@ int segment_delete(
     }
     if (error == 0)
         error = calls_sync(folder->faults, folder->fd);
-    *orphan = fd >= 0 && error == 0 && segment_is_orphan(fd) ? fd : -1;
+    *orphan = fd >= 0 && error == 0 && is_sole_user(fd, 0) ? fd : -1;
     if (fd >= 0 && *orphan < 0)
         (void)close(fd);
     return error == 0 ? 0 : segment_failed(folder, find.name, error);

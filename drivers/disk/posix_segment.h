@@ -66,6 +66,15 @@ bool segment_spare_step(
 /* Wants a spare of `bytes`. Empties and takes the file of an earlier process, or removes it. */
 void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, uint64_t bytes,
     struct segment_spare *spare);
+/*
+ * Takes the file that has the spare's name, whatever its size, and overwrites it with zeros, so
+ * that it keeps its blocks on any file system. Removes the name instead if anybody else uses the
+ * file.
+ */
+void segment_spare_adopt(
+    const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare);
+/* Gives a segment's file the spare's name too, so that its blocks outlast segment_delete. */
+void segment_link_as_spare(const struct segment_folder *folder, uint32_t stream, uint64_t segment);
 /* Removes the spares of streams from `first` on, whose workers no longer exist. */
 void segment_spares_forget(const struct segment_folder *folder, uint32_t first);
 /* Closes and removes a spare, also one that an earlier process left. */

@@ -17,10 +17,21 @@
 #define UPKEEP_FREE_BYTES (1 << 20) /* freed at once */
 #define UPKEEP_FREE_SHARE 4u /* freeing gets a quarter of the disk's time, if that suffices */
 
-static bool upkeep_is_rafts(const struct upkeep *upkeep)
+/* True if the stream must go on when the disk is full, as Raft's log must (rule J12). */
+static bool upkeep_keeps_reserve(const struct upkeep *upkeep)
 {
-    return upkeep->config.stream == TORC_DISK_STREAM_RAFT ||
-           upkeep->config.stream == TORC_DISK_STREAM_COPY;
+    const bool is_rafts = upkeep->config.stream == TORC_DISK_STREAM_RAFT ||
+                          upkeep->config.stream == TORC_DISK_STREAM_COPY;
+    return is_rafts && upkeep->config.spare_bytes != 0;
+}
+
+/* Allocates the spare at once, unless there is one. Call it with the spare's mutex. */
+static void upkeep_allocate(struct upkeep *upkeep)
+{
+    if (upkeep->spare.fd >= 0)
+        return;
+    upkeep->spare.bytes = upkeep->segment_bytes;
+    (void)segment_spare_step(upkeep->config.folder, upkeep->config.stream, &upkeep->spare);
 }
 
 /* ---- the work; each function is called with the mutex, and releases it meanwhile ---- */
@@ -86,6 +97,25 @@ static int upkeep_delete(
     return segment_delete(upkeep->config.folder, request->stream, request->segment, orphan);
 }
 
+/* As upkeep_delete. If Raft's log has no spare, the segment's file becomes that. Blocks that were
+ * freed instead would go to whoever has filled the disk. */
+static int upkeep_delete_or_reuse(
+    struct upkeep *upkeep, const struct torc_disk_request *request, int *orphan)
+{
+    if (!upkeep_lacks_reserve(upkeep))
+        return upkeep_delete(upkeep, request, orphan);
+    (void)pthread_mutex_lock(&upkeep->spare_mutex);
+    const bool reuses = upkeep->spare.fd < 0;
+    if (reuses)
+        segment_link_as_spare(upkeep->config.folder, request->stream, request->segment);
+    const int error = upkeep_delete(upkeep, request, orphan);
+    if (reuses)
+        segment_spare_adopt(upkeep->config.folder, request->stream, &upkeep->spare);
+    upkeep_allocate(upkeep);
+    (void)pthread_mutex_unlock(&upkeep->spare_mutex);
+    return error;
+}
+
 static void upkeep_remove_first(struct upkeep *upkeep)
 {
     const struct torc_disk_request request = upkeep->removal[0];
@@ -93,7 +123,7 @@ static void upkeep_remove_first(struct upkeep *upkeep)
     upkeep->removals--;
     memmove(upkeep->removal, upkeep->removal + 1, upkeep->removals * sizeof request);
     (void)pthread_mutex_unlock(&upkeep->mutex);
-    const int error = upkeep_delete(upkeep, &request, &orphan);
+    const int error = upkeep_delete_or_reuse(upkeep, &request, &orphan);
     if (orphan >= 0) {
         (void)pthread_mutex_lock(&upkeep->mutex);
         upkeep_free(upkeep, orphan);
@@ -157,7 +187,9 @@ int upkeep_start_segment(struct upkeep *upkeep, const struct torc_disk_request *
     (void)pthread_mutex_lock(&upkeep->spare_mutex);
     const int fd = segment_start(upkeep->config.folder, request, &upkeep->spare);
     if (fd >= 0 && upkeep->config.spare_bytes != 0)
-        upkeep->spare.bytes = request->reserve;
+        upkeep->spare.bytes = upkeep->segment_bytes = request->reserve;
+    if (fd >= 0 && upkeep_keeps_reserve(upkeep))
+        upkeep_allocate(upkeep);
     (void)pthread_mutex_unlock(&upkeep->spare_mutex);
     upkeep_raise(upkeep, &upkeep->spare_is_due);
     const int error = fd >= 0 ? roster_add(upkeep->config.roster, request) : 0;
@@ -169,6 +201,16 @@ int upkeep_start_segment(struct upkeep *upkeep, const struct torc_disk_request *
     if (orphan >= 0)
         (void)close(orphan);
     return error;
+}
+
+bool upkeep_lacks_reserve(struct upkeep *upkeep)
+{
+    if (!upkeep_keeps_reserve(upkeep))
+        return false;
+    (void)pthread_mutex_lock(&upkeep->spare_mutex);
+    const bool lacks = upkeep->spare.fd < 0;
+    (void)pthread_mutex_unlock(&upkeep->spare_mutex);
+    return lacks;
 }
 
 void upkeep_count_batch(struct upkeep *upkeep, uint32_t bytes)
@@ -189,8 +231,8 @@ void upkeep_begin(struct upkeep *upkeep, const struct upkeep_config *config)
     (void)pthread_mutex_init(&upkeep->mutex, NULL);
     (void)pthread_mutex_init(&upkeep->spare_mutex, NULL);
     os_condition_init(&upkeep->work);
-    if (config->spare_bytes != 0 && upkeep_is_rafts(upkeep))
-        segment_spare_drop(config->folder, config->stream, &upkeep->spare);
+    if (upkeep_keeps_reserve(upkeep))
+        segment_spare_adopt(config->folder, config->stream, &upkeep->spare);
     else if (config->spare_bytes != 0)
         segment_spare_reuse(config->folder, config->stream, config->spare_bytes, &upkeep->spare);
 }
@@ -210,11 +252,9 @@ void upkeep_end(struct upkeep *upkeep)
         upkeep_raise(upkeep, &upkeep->stop);
         (void)pthread_join(upkeep->thread, NULL);
     }
-    /* A worker's spare stays for the next start. To free so many blocks can stop a disk for 10 ms,
-     * and with it the other nodes that use this disk. */
-    if (upkeep->spare.bytes != 0 && upkeep_is_rafts(upkeep))
-        segment_spare_drop(upkeep->config.folder, upkeep->config.stream, &upkeep->spare);
-    else if (upkeep->spare.fd >= 0)
+    /* The spare stays for the next start, when the disk may be full. Also, to free a worker's can
+     * stop a disk for 10 ms, and with it the other nodes that use this disk. */
+    if (upkeep->spare.fd >= 0)
         (void)close(upkeep->spare.fd);
     (void)pthread_cond_destroy(&upkeep->work);
     (void)pthread_mutex_destroy(&upkeep->spare_mutex);

@@ -10,8 +10,11 @@
  * The spare becomes the stream's next segment. A sync after a write to new blocks also waits for
  * the file system's journal, and zeros in the spare save that wait. But they double what the disk
  * writes. So the spare gets them only while batches average less than 32 KiB, and for at most an
- * eighth of the time. A worker's spare stays when the node stops, and is emptied or removed at the
- * next start.
+ * eighth of the time. A spare stays when the node stops, and is emptied or removed at the next
+ * start.
+ *
+ * For Raft's log, the spare is also the reserve that include/torc/disk.h asks for. So it is
+ * allocated during each START, and if the disk is full, the next removed segment becomes the spare.
  *
  * The kernel's threads for io_uring run on the same processors as these threads, away from pinned
  * workers (Linux 5.14 or later).
@@ -52,6 +55,7 @@ struct upkeep {
 
     pthread_mutex_t spare_mutex; /* so that no zeros reach a file that has become a segment */
     struct segment_spare spare;
+    uint64_t segment_bytes; /* of the newest segment that this process has begun, or 0 */
 };
 
 /* Takes over the spare that an earlier process left. */
@@ -66,6 +70,8 @@ void upkeep_end(struct upkeep *upkeep);
 void upkeep_remove(struct upkeep *upkeep, const struct torc_disk_request *request);
 /* As segment_start. The next spare is prepared afterwards. */
 int upkeep_start_segment(struct upkeep *upkeep, const struct torc_disk_request *request);
+/* True if this is a stream of Raft's log, and it has no space for its next segment. */
+bool upkeep_lacks_reserve(struct upkeep *upkeep);
 /* Call for each batch. Their sizes decide whether the spare is filled with zeros, and how fast
  * blocks are freed. */
 void upkeep_count_batch(struct upkeep *upkeep, uint32_t bytes);

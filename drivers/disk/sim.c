@@ -29,6 +29,7 @@ struct sim_request {
     uint64_t at_ns;
     enum torc_disk_outcome outcome;
     bool done;
+    bool lacks_spare; /* a START of Raft's log that has left no space for the next one */
 };
 
 /* Written by a process that crashed, and not synced by the next. */
@@ -51,6 +52,7 @@ struct sim {
     uint64_t busy_ns;                   /* until then, earlier requests use all of its rate */
     struct disk_sim_lock lock;
     struct torc_disk_stop stop;
+    uint8_t spares; /* bits: the streams of Raft's log that have space for their next segment */
     struct sim_file *file;
     struct sim_request *request; /* in the order of submit */
     struct sim_range *range;
@@ -184,6 +186,17 @@ static bool sim_planned(struct sim *sim, const struct torc_disk_request *asked)
     return sim->plan.skip == 0 || sim->plan.skip-- == 0;
 }
 
+/* Returns the stream's bit in `spares`, or 0 for a worker's stream. */
+static uint8_t sim_spare_bit(uint32_t stream)
+{
+    return stream == TORC_DISK_STREAM_RAFT ? 1 : stream == TORC_DISK_STREAM_COPY ? 2 : 0;
+}
+
+static bool sim_has_space(const struct sim *sim, uint64_t bytes)
+{
+    return sim->faults.capacity == 0 || disk_sim_bytes(&sim->disk) + bytes <= sim->faults.capacity;
+}
+
 static enum torc_disk_outcome sim_outcome(struct sim *sim, const struct torc_disk_request *asked)
 {
     if (!sim_sensible(sim, asked)) {
@@ -196,8 +209,8 @@ static enum torc_disk_outcome sim_outcome(struct sim *sim, const struct torc_dis
         sim->plan.outcome = TORC_DISK_OK;
         return outcome;
     }
-    if (asked->what == TORC_DISK_START && sim->faults.capacity != 0 &&
-        disk_sim_bytes(&sim->disk) + asked->reserve > sim->faults.capacity)
+    if (asked->what == TORC_DISK_START && (sim->spares & sim_spare_bit(asked->stream)) == 0 &&
+        !sim_has_space(sim, asked->reserve))
         return TORC_DISK_NO_SPACE;
     return sim_chance(sim, sim->faults.failure) ? TORC_DISK_FAILED : TORC_DISK_OK;
 }
@@ -278,14 +291,18 @@ static void sim_refuse(struct sim *sim, struct sim_request *request)
 static void sim_carry_out(struct sim *sim, struct sim_request *request)
 {
     const struct torc_disk_request *asked = &request->asked;
+    const uint8_t spare = sim_spare_bit(asked->stream);
     struct sim_file *file = sim_find(sim, asked->stream, asked->segment);
     if (asked->what == TORC_DISK_START) {
         file = sim_make_file(sim, asked);
         sim->counters.started++;
+        request->lacks_spare = spare != 0 && !sim_has_space(sim, asked->reserve);
+        sim->spares = request->lacks_spare ? sim->spares & ~spare : sim->spares | spare;
     } else if (file == NULL) {
         sim->counters.misused += asked->what != TORC_DISK_DELETE;
         return;
     } else if (asked->what == TORC_DISK_DELETE) {
+        sim->spares |= file->is_missing ? 0 : spare;
         sim_remove_file(sim, file);
         sim->counters.deleted++;
         return;
@@ -372,9 +389,9 @@ static uint32_t sim_complete(
             .segment = one->asked.segment,
             .batch = one->asked.batch,
             .outcome = one->outcome,
-            .error = one->outcome == TORC_DISK_OK       ? 0
-                     : one->outcome == TORC_DISK_FAILED ? EIO
-                                                        : ENOSPC};
+            .error = one->outcome == TORC_DISK_FAILED                         ? EIO
+                     : one->outcome == TORC_DISK_NO_SPACE || one->lacks_spare ? ENOSPC
+                                                                              : 0};
         free(sim->request[i].copy);
         sim->requests--;
         memmove(&sim->request[i], &sim->request[i + 1], (sim->requests - i) * sizeof *sim->request);
@@ -477,7 +494,7 @@ void disk_sim_wipe(struct torc_disk *disk)
     disk_sim_crash(disk, DISK_SIM_POWER);
     for (uint32_t i = 0; i < sim->files; i++)
         sim_unmap(sim->file[i].data, sim->file[i].bytes);
-    sim->files = sim->unreadables = sim->lock.level = 0;
+    sim->files = sim->unreadables = sim->lock.level = sim->spares = 0;
     sim->stop = (struct torc_disk_stop){0};
     for (unsigned i = 0; i < sizeof disk->identity.disk; i++)
         disk->identity.disk[i] = (uint8_t)prng_next(&sim->prng);

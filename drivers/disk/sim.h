@@ -5,6 +5,9 @@
  * flipped bits, unreadable blocks and an emptied disk come on demand. The same seed and the same
  * calls give the same disk, on every machine.
  *
+ * As with files, each stream of Raft's log keeps space for its next segment (include/torc/disk.h).
+ * That space does not count against the capacity.
+ *
  * `unpinned` counts the requests whose memory changed before they completed.
  *
  * Context: one thread. It is a struct torc_disk (include/torc/disk.h); its clock is the caller's.

@@ -265,6 +265,8 @@ bool raft_store_complete(struct raft_store *store, const struct torc_disk_comple
     const uint64_t before = disk_writer_synced(store->writer);
     if (!disk_writer_complete(store->writer, done))
         return false;
+    if (done->what == TORC_DISK_START && done->outcome == TORC_DISK_OK)
+        store->lacks_space = done->error != 0;
     /* A segment beyond the maximum is not noted, and stays until the next start. */
     if (done->what == TORC_DISK_START && done->outcome == TORC_DISK_OK &&
         store->segments < RAFT_STORE_SEGMENTS_MAX)
@@ -325,6 +327,26 @@ uint64_t raft_store_tick(struct raft_store *store, uint64_t now_ns)
         return UINT64_MAX;
     }
     return store->retry_ns;
+}
+
+/*
+ * Rule J12 (A full disk costs no vote). When a segment has taken the last space that the driver had
+ * kept, a snapshot makes the older segments unnecessary, and one of them becomes the next segment.
+ * Otherwise this voter would soon stop to confirm entries, and the crash of one more would leave no
+ * majority. The snapshot waits until it includes every entry of those segments. A state that
+ * nearly fills a segment would only use up the space sooner. Planted bugs:
+ * full_disk_costs_vote.
+ */
+bool raft_store_asks_for_snapshot(struct raft_store *store, struct raft *raft)
+{
+    const uint32_t bytes_max = store->config.segment_bytes / 4 * 3;
+    if (!store->lacks_space || raft_current(raft)->image.bytes > bytes_max)
+        return false;
+    for (uint32_t i = 0; i + 1 < store->segments; i++)
+        if (store->segment[i].last_index > raft->applied)
+            return false;
+    store->lacks_space = false;
+    return true;
 }
 
 uint64_t raft_store_bytes(const struct raft_store *store)

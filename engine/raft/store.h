@@ -102,6 +102,10 @@ int raft_store_error(const struct raft_store *store); /* errno of the last failu
 /* Retries on a full disk when it is time. Returns when to call again; UINT64_MAX: no need. */
 uint64_t raft_store_tick(struct raft_store *store, uint64_t now_ns);
 
+/* Call it with each tick. Returns true once for each segment after which the disk has no space for
+ * another. The owner must then call raft_snapshot_renew. */
+bool raft_store_asks_for_snapshot(struct raft_store *store, struct raft *raft);
+
 /* Returns the bytes of all segments. A snapshot frees most of them. */
 uint64_t raft_store_bytes(const struct raft_store *store);
 

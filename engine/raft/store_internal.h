@@ -67,6 +67,7 @@ struct raft_store {
     uint64_t first_synced; /* the same of the last synced batch */
     uint64_t proven;       /* once this batch is synced, all copies of the log are equal */
     bool confirm_due;      /* a batch with a state is due, even without a persist */
+    bool lacks_space;      /* for the next segment, and no snapshot was asked for yet */
     struct store_truncate *truncate; /* [STORE_TRUNCATES_MAX] for recovery */
     struct raft_store_report report;
 };

@@ -73,6 +73,8 @@ bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_com
             asked->answer.outcome = done->outcome;
             asked->answer.error = done->error;
         }
+    } else if (done->error != 0) {
+        asked->warning = done->error;
     }
     if (asked->waits != 0)
         return false;
@@ -87,8 +89,9 @@ bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_com
     if (answer->what == TORC_DISK_START && only_one_failed) {
         mirror->open &= ~asked->failed;
         answer->outcome = TORC_DISK_OK;
-        answer->error = 0;
     }
+    if (answer->outcome == TORC_DISK_OK)
+        answer->error = asked->warning;
     *asked = mirror->asked[--mirror->asked_count];
     return true;
 }

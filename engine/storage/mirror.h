@@ -24,6 +24,7 @@
 struct disk_mirror_asked {
     struct torc_disk_completion answer; /* so far */
     uint8_t to, waits, failed;          /* bits: copies that got it, have not completed, failed */
+    int32_t warning;                    /* the `error` of a copy that completed it with OK */
 };
 
 struct disk_mirror {

@@ -211,10 +211,10 @@ int torc_backup_verify(
  * - Where no other keys share the memory, as in a new cluster, the call is never refused, and
  *   neither is its repetition.
  *
- * A cache may still evict keys if programs fill it during the restore, or if the estimate for a
- * collection was too low. If a partition's memory is full, the call fails after 5 s, or after up to
- * a minute if many keys are written already. A collection of which only a part was written is then
- * removed, unless its partition takes no writes.
+ * Below level 7, a cache may still evict keys if programs fill it during the restore, or if the
+ * estimate for a collection was too low. If a partition's memory is full, the call fails after 5 s,
+ * or after up to a minute if many keys are written already. A collection of which only a part was
+ * written is then removed, unless its partition takes no writes.
  *
  * A large collection returns in several steps. With TORC_RESTORE_MISSING or `lost`, what a program
  * adds between those steps stays, although in a list it ends up among the restored elements. The

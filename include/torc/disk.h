@@ -69,14 +69,21 @@ enum torc_disk_outcome {
     TORC_DISK_NO_SPACE = 2, /* the disk is full; a new segment may succeed later */
 };
 
-/* Answer to the request with the same stream, segment and batch. */
+/*
+ * Answer to the request with the same stream, segment and batch.
+ *
+ * Raft's log must go on when the disk is full. So a driver should keep space for the next segment
+ * of each of its two streams. If a START has used that space and there is no more, it completes
+ * with OK, and with ENOSPC in `error`. The engine then soon deletes an older segment, whose space
+ * the driver keeps for the next START.
+ */
 struct torc_disk_completion {
     uint32_t what;
     uint32_t stream;
     uint64_t segment;
     uint64_t batch;
     uint32_t outcome; /* enum torc_disk_outcome */
-    int32_t error;    /* errno of the failed call; 0 if OK */
+    int32_t error;    /* errno of the failed call; 0 if OK, except as above */
 };
 
 /* A segment that exists at start. */

@@ -28,6 +28,7 @@ bugs_groups = [
   'failed_leader_leads_on',
   'failing_join_stops_its_source',
   'former_member_joined_in_a_loop',
+  'full_disk_costs_vote',
   'full_disk_ends_sessions',
   'full_disk_forgotten',
   'halted_chains_on_the_wrong_worker',

@@ -277,6 +277,8 @@ uint64_t host_storage_tick(struct host_storage *storage, uint64_t now_ns)
 {
     const uint64_t wake_ns = raft_store_tick(storage->store, now_ns);
     storage_look_after_copies(storage, now_ns);
+    if (storage->raft != NULL && raft_store_asks_for_snapshot(storage->store, storage->raft))
+        raft_snapshot_renew(storage->raft);
     storage_move(storage);
     return wake_ns;
 }

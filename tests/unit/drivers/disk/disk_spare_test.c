@@ -4,6 +4,7 @@
  * what keeps the disk's other work away from syncs and workers.
  */
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 
 #include "tests/harness/group.h"
@@ -77,12 +78,11 @@ static void a_spare_becomes_the_next_segment(void **state)
     assert_int_equal(files_scan(&files, &scan, &said), 0);
     assert_true(said.records == 7 && said.damaged == 0 && said.torn_batch == 0);
     files_close(&files);
-    assert_false(has_file(path, "00000.spare"));
+    assert_true(has_file(path, "00000.spare"));
     files_forget(path);
 }
 
-/* What a crash leaves is none of the stream's, whatever is in it. */
-static void a_spare_of_a_former_life_is_removed(void **state)
+static void a_spare_that_cannot_be_a_segment_is_removed(void **state)
 {
     (void)state;
     char path[64], file[128];
@@ -175,19 +175,21 @@ static void submit(struct torc_disk *disk, uint32_t what, uint64_t segment, uint
     assert_int_equal(disk->ops->submit(disk, &request, 1), 1);
 }
 
-static void await(struct torc_disk *disk, uint32_t what)
+/* Returns the completion's `error`. */
+static int await(struct torc_disk *disk, uint32_t what)
 {
     struct torc_disk_completion done;
     while (disk->ops->complete(disk, 0, &done, 1) == 0)
         (void)usleep(100);
     assert_int_equal(done.what, what);
     assert_int_equal(done.outcome, TORC_DISK_OK);
+    return done.error;
 }
 
 static void carry_out(struct torc_disk *disk, uint32_t what, uint64_t segment, uint32_t bytes)
 {
     submit(disk, what, segment, bytes);
-    await(disk, what);
+    assert_int_equal(await(disk, what), 0);
 }
 
 static void writes_go_on_during_a_removal(void **state)
@@ -212,7 +214,7 @@ static void writes_go_on_during_a_removal(void **state)
     carry_out(files.disk, TORC_DISK_WRITE, 2, TORC_DISK_BLOCK);
     carry_out(files.disk, TORC_DISK_START, 3, TORC_DISK_BLOCK);
     gate_let_go(&gate);
-    await(files.disk, TORC_DISK_DELETE);
+    assert_int_equal(await(files.disk, TORC_DISK_DELETE), 0);
     submit(files.disk, TORC_DISK_DELETE, 2, 0);
     files_close(&files); /* waits for it */
     assert_false(has_file(path, "00000-0000000000000002-0000000000000001.seg"));
@@ -230,6 +232,7 @@ static void a_removal_leaves_other_users_their_data(void **state)
     struct stat file;
     files_folder(path);
     files_config(&config, path);
+    config.spare_bytes = 0;
     assert_int_equal(files_open(&files, &config), 0);
     (void)snprintf(name, sizeof name, "%s/00000-0000000000000001-0000000000000001.seg", path);
     (void)snprintf(copy, sizeof copy, "%s/copy", path);
@@ -270,6 +273,94 @@ static void a_spare_gets_zeros_only_beside_short_batches(void **state)
         assert_int_equal(faults.count[DISK_POSIX_pwrite] > 1, is_short); /* one is the head */
         assert_true(has_file(path, "00000.spare"));
     }
+    files_close(&files);
+    files_forget(path);
+}
+
+/* Another program has filled the disk, and takes each block that becomes free. */
+static int refuse_space(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    const bool *is_full = context;
+    (void)bytes;
+    return *is_full && call == DISK_POSIX_fallocate ? ENOSPC : 0;
+}
+
+static int open_segment(const char *path, uint64_t segment, int flags)
+{
+    char name[128];
+    (void)snprintf(name, sizeof name, "%s/00000-%016" PRIx64 "-%016x.seg", path, segment, 1);
+    return open(name, flags);
+}
+
+/* Begins a segment that has to come from the spare, checks that it is empty, and writes to it. */
+static void start_on_full_disk(struct files *files, const char *path, uint64_t segment)
+{
+    static const uint8_t zeros[FILES_SEGMENT_BYTES];
+    static uint8_t found[FILES_SEGMENT_BYTES];
+    submit(files->disk, TORC_DISK_START, segment, TORC_DISK_BLOCK);
+    assert_int_equal(await(files->disk, TORC_DISK_START), ENOSPC);
+    const int fd = open_segment(path, segment, O_RDWR);
+    assert_int_equal(read(fd, found, sizeof found), sizeof found);
+    assert_memory_equal(found, zeros, sizeof found);
+    assert_int_equal(pwrite(fd, "old", 3, FILES_SEGMENT_BYTES - 3), 3);
+    (void)close(fd);
+}
+
+/* Rule J12, also across restarts. A file that somebody reads keeps its content instead. */
+static void on_a_full_disk_a_removed_segment_of_raft_becomes_the_next(void **state)
+{
+    (void)state;
+    char path[64], text[3];
+    struct disk_posix_config config;
+    struct files files;
+    bool is_full = false;
+    files_folder(path);
+    files_config(&config, path);
+    config.spare_bytes = FILES_SEGMENT_BYTES;
+    config.faults = &(struct disk_posix_faults){.before = refuse_space, .context = &is_full};
+    assert_int_equal(files_open(&files, &config), 0);
+    carry_out(files.disk, TORC_DISK_START, 1, TORC_DISK_BLOCK);
+    is_full = true;
+    for (uint64_t segment = 2; segment <= 6; segment++) {
+        start_on_full_disk(&files, path, segment);
+        carry_out(files.disk, TORC_DISK_DELETE, segment - 1, 0);
+        assert_int_equal(open_segment(path, segment - 1, O_PATH), -1);
+        if (segment % 2 == 0) {
+            files_close(&files);
+            assert_int_equal(files_open(&files, &config), 0);
+        }
+    }
+
+    start_on_full_disk(&files, path, 7);
+    const int reader = open_segment(path, 6, O_RDONLY);
+    carry_out(files.disk, TORC_DISK_DELETE, 6, 0);
+    assert_false(has_file(path, "00000.spare"));
+    assert_int_equal(pread(reader, text, 3, FILES_SEGMENT_BYTES - 3), 3);
+    assert_memory_equal(text, "old", 3);
+    (void)close(reader);
+    files_close(&files);
+    files_forget(path);
+}
+
+/* Its number is higher than that of any worker, but it is no former worker's stream. */
+static void the_copy_of_rafts_log_keeps_its_spare(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    files_folder(path);
+    files_config(&config, path);
+    config.spare_bytes = FILES_SEGMENT_BYTES;
+    assert_int_equal(files_open(&files, &config), 0);
+    files_stream = TORC_DISK_STREAM_COPY;
+    files_writer(&files, 1, 1);
+    assert_true(files_batch(&files, 100));
+    files_settle(&files);
+    files_stream = FILES_STREAM;
+    files_close(&files);
+    assert_int_equal(files_open(&files, &config), 0);
+    assert_true(has_file(path, "65535.spare"));
     files_close(&files);
     files_forget(path);
 }
@@ -387,6 +478,8 @@ TEST_GROUP(disk_spare)
         cmocka_unit_test(writes_go_on_during_a_removal),
         cmocka_unit_test(a_removal_leaves_other_users_their_data),
         cmocka_unit_test(a_spare_gets_zeros_only_beside_short_batches),
+        cmocka_unit_test(on_a_full_disk_a_removed_segment_of_raft_becomes_the_next),
+        cmocka_unit_test(the_copy_of_rafts_log_keeps_its_spare),
         cmocka_unit_test(large_sectors_are_written_through_the_page_cache),
         cmocka_unit_test(a_workers_spare_is_emptied_and_kept),
         cmocka_unit_test(a_spare_that_became_a_segment_is_not_emptied),
@@ -394,7 +487,7 @@ TEST_GROUP(disk_spare)
     const struct CMUnitTest uring_tests[] = {
         cmocka_unit_test(the_kernels_threads_stay_off_a_workers_processor),
         cmocka_unit_test(a_spare_becomes_the_next_segment),
-        cmocka_unit_test(a_spare_of_a_former_life_is_removed),
+        cmocka_unit_test(a_spare_that_cannot_be_a_segment_is_removed),
     };
     if (argc == 2 && strcmp(argv[1], "uring") == 0)
         files_driver = DISK_DRIVER_URING;
