@@ -3,7 +3,8 @@
  * Checks before the first write that a restore fits beside the keys that the cluster has. Otherwise
  * programs would get FULL. A cache is never a reason to refuse: it gets the keys that it has room
  * for (restore_caches.h), and is not created if other keys would pay for its memory. A new bucket
- * that does not evict is refused in that case, also if those keys are in a cache.
+ * that does not evict is refused in that case, also if those keys are in a cache. Without the
+ * nodes' figures, the restore is refused only if a new bucket would shrink a cache that has keys.
  *
  * One pass over the file adds up what the chosen keys would be charged, for each group of
  * partitions. If that fits even without counting the keys that they replace, the check ends.
@@ -451,6 +452,55 @@ static bool decide(struct room *room)
     return shortage.group == NULL || report_shortage(room, &shortage, false);
 }
 
+/* True if new groups take their memory from a cache. */
+static bool shrinks_cache(const struct room *room)
+{
+    for (uint32_t i = 0; i < room->buckets->file->buckets; i++)
+        if (room->target[i].has_new_group)
+            return room->group[0].evicts;
+    return false;
+}
+
+/* Each node counts the partitions whose head it is, so one that is down would seem to be empty. */
+static bool is_first_group_counted(const struct room *room)
+{
+    const struct ring *ring = client_ring_table(room->buckets->client);
+    for (uint32_t p = 0; p < ring->class[0].partitions; p++) {
+        const uint32_t place = ring->class[0].first + p;
+        if (ring->chain_length[place] == 0 ||
+            !ring_member_serves(ring->member[ring_chain(ring, place)[0].member].state))
+            return false;
+    }
+    return true;
+}
+
+/* True also if a bucket cannot be read. */
+static bool first_group_has_keys(const struct restore_buckets *buckets)
+{
+    struct backup_job no_prefix = {.options.timeout_ns = buckets->job->options.timeout_ns};
+    struct torc_bucket_info info;
+    for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, &info) == 0; i++)
+        if (info.group == 0 && restore_has_keys(&no_prefix, buckets->client, info.id) != 0)
+            return true;
+    return false;
+}
+
+/* The leader refuses to take memory that a store uses, but shrinks a cache whatever it holds. So
+ * only that case needs a refusal here. */
+static bool decide_without_usage(const struct room *room)
+{
+    struct backup_job *job = room->buckets->job;
+    if (!restore_is_forced(job) && shrinks_cache(room) && first_group_has_keys(room->buckets))
+        return BACKUP_FAIL(job, TORC_EREFUSED,
+            "it is not known whether the restore fits: its new buckets take their memory from "
+            "bucket default, whose keys may be evicted. Nothing was changed: repeat the command "
+            "with the admin right once all nodes answer and all partitions serve, or choose other "
+            "buckets with --bucket. --force accepts the risk");
+    BACKUP_WARN(job, "it is not known whether the restore fits: that check needs the admin right, "
+                     "and an answer from each node that is up");
+    return true;
+}
+
 static bool check(struct room *room, struct backup_reader *reader)
 {
     const struct restore_buckets *buckets = room->buckets;
@@ -458,11 +508,8 @@ static bool check(struct room *room, struct backup_reader *reader)
     bool has_keys = false;
     find_groups(room);
     find_targets(room);
-    if (!read_usage(room)) {
-        BACKUP_WARN(buckets->job, "it is not known whether the restore fits: that check needs the "
-                                  "admin right, and an answer from each node that is up");
-        return true;
-    }
+    if (!read_usage(room) || (shrinks_cache(room) && !is_first_group_counted(room)))
+        return decide_without_usage(room);
     for (uint32_t i = 0; i < RING_CLASSES_MAX; i++)
         has_keys |= has_other_keys(&room->group[i]);
     if (!has_keys && !restore_is_dry(buckets->job))

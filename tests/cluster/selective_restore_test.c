@@ -11,6 +11,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/groups.h"
+#include "engine/wire/info.h"
 #include "lib/backup/backup_counts.h"
 #include "lib/backup/key_writer.h"
 #include "lib/backup/restore_tables.h"
@@ -60,6 +61,18 @@ static int begin_at_level_6(void **state)
     older.older = 1;
     older.older_level = LEVEL_0_6;
     return begin_with(&older);
+}
+
+static int begin_with_single_copies(void **state)
+{
+    (void)state;
+    static struct world_config single;
+    single = config;
+    single.nodes = 3;
+    single.replicas = 1;
+    single.class.durability = RING_DURABILITY_DISK;
+    single.large_logs = true;
+    return begin_with(&single);
 }
 
 static int end(void **state)
@@ -971,6 +984,80 @@ static void a_new_cache_evicts_nothing_from_default(void **state)
     assert_true(report.left_out == 10 && !report.fits && world_ring(world)->buckets == 1);
 }
 
+static bool asks_for_usage(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to;
+    const struct wire_packet *header = packet;
+    const struct wire_info *info = (const void *)(header + 1);
+    return bytes >= sizeof *header + sizeof *info && info->frame.type == WIRE_FRAME_INFO &&
+           info->kind == WIRE_INFO_STATS;
+}
+
+static void without_figures_a_new_bucket_evicts_nothing_from_default(void **state)
+{
+    (void)state;
+    lose_large_bucket(TORC_EVICTION_NONE);
+    const unsigned live = fill_default_as_cache();
+    world_lose_if(world, asks_for_usage, NULL);
+    const char *message = restore((struct torc_backup_options){PREFIX("a:")});
+    world_run(world, 2000 * MS);
+    assert_int_equal(count_present("live:", 1100), live);
+    assert_non_null(strstr(message, "may be evicted"));
+    REFUSED("may be evicted", .flags = TORC_RESTORE_MISSING | TORC_RESTORE_DRY_RUN);
+    RESTORE(.flags = TORC_RESTORE_MISSING | TORC_RESTORE_DRY_RUN | TORC_RESTORE_FORCE);
+    assert_int_equal(world_ring(world)->buckets, 1);
+    RESTORE(.flags = TORC_RESTORE_MISSING | TORC_RESTORE_FORCE);
+    assert_int_equal(report.keys, 10);
+}
+
+/* No node counts the keys of a partition that waits for its only replica. */
+static void a_new_bucket_evicts_nothing_from_a_partition_that_is_down(void **state)
+{
+    (void)state;
+    lose_large_bucket(TORC_EVICTION_NONE);
+    (void)fill_default_as_cache();
+    world_stop(world, 3);
+    world_run(world, 3000 * MS);
+    backup_renew_ring(client, TIMEOUT_NS);
+    for (unsigned i = 0; i < 1100; i++) { /* empties the other partitions */
+        char key[32];
+        const int bytes = snprintf(key, sizeof key, "live:%u", i);
+        (void)torc_delete(client, key, (size_t)bytes, 20 * MS, NULL);
+    }
+    world_start(world, 3);
+    world_run(world, 5000 * MS);
+    const unsigned live = count_present("live:", 1100);
+    world_stop(world, 3);
+    world_run(world, 3000 * MS);
+    backup_renew_ring(client, TIMEOUT_NS);
+    const char *message = restore((struct torc_backup_options){PREFIX("a:")});
+    world_start(world, 3);
+    world_run(world, 8000 * MS);
+    assert_int_equal(count_present("live:", 1100), live);
+    assert_true(live != 0 && strstr(message, "may be evicted") != NULL);
+}
+
+static void without_figures_a_restore_that_shrinks_no_used_cache_goes_on(void **state)
+{
+    (void)state;
+    const struct torc_bucket_info lost = {.name = "lost"};
+    lose_large_bucket(TORC_EVICTION_NONE);
+    world_lose_if(world, asks_for_usage, NULL);
+    put("live", 1);
+    RESTORE(.flags = TORC_RESTORE_MISSING); /* default is a store */
+    assert_int_equal(report.keys, 10);
+    change_bucket(TORC_BUCKET_REMOVE, lost);
+    change_bucket(TORC_BUCKET_CHANGE,
+        (struct torc_bucket_info){.name = "default", .eviction = TORC_EVICTION_BY_AGE});
+    MUST("live", TORC_DO_DELETE);
+    RESTORE(.flags = TORC_RESTORE_MISSING); /* it is an empty cache */
+    assert_int_equal(report.keys, 10);
+    put("live", 1);
+    RESTORE(.flags = TORC_RESTORE_MISSING); /* no bucket is new */
+    assert_int_equal(report.kept, 10);
+}
+
 static void a_cache_that_cannot_be_created_fails_no_restore(void **state)
 {
     (void)state;
@@ -1071,6 +1158,10 @@ TEST_GROUP(selective_restore)
         TEST(a_stream_whose_groups_do_not_fit_is_left_out),
         TEST(a_new_store_evicts_nothing_from_default),
         TEST(a_new_cache_evicts_nothing_from_default),
+        TEST(without_figures_a_new_bucket_evicts_nothing_from_default),
+        cmocka_unit_test_setup_teardown(a_new_bucket_evicts_nothing_from_a_partition_that_is_down,
+            begin_with_single_copies, end),
+        TEST(without_figures_a_restore_that_shrinks_no_used_cache_goes_on),
         TEST(a_cache_that_cannot_be_created_fails_no_restore),
         TEST(a_stale_key_stays_if_its_successor_is_left_out),
         TEST(a_cache_that_becomes_a_store_has_no_key_left_out),
