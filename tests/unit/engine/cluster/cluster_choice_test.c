@@ -84,6 +84,44 @@ static void the_blame_for_a_link_of_the_leader_is_open_until_the_rows_have_chang
     assert_false(blame_is_open(3));
 }
 
+/* Slot 0 leads, no longer hears that member, and has a silent link to slot 3. */
+static void miss(uint16_t slot)
+{
+    scene_init(&s, 5, 5, 2);
+    s.seen[slot].is_reached = false;
+    report(0, 3);
+}
+
+static void only_the_known_row_of_a_third_voter_speaks_against_the_leader(void **unused)
+{
+    (void)unused;
+    miss(4);
+    s.view.voter[0] = (struct view_voter){.slot = 0, .has_row = false};
+    assert_true(blame_is_open(3));
+    s.view.voter[1].has_row = s.view.voter[2].has_row = false;
+    assert_false(blame_is_open(3));
+
+    miss(2);
+    s.view.voter[0].row.bits[0] = s.view.voter[1].row.bits[0] = 0x1b; /* only its own row has it */
+    assert_false(blame_is_open(3));
+}
+
+static void the_blame_is_not_open_if_the_member_would_go_anyway(void **unused)
+{
+    (void)unused;
+    miss(4);
+    s.seen[3].is_unfit = true;
+    state_replicas(&s.state, 3)[1].member = 1; /* so that no chain needs it */
+    assert_false(blame_is_open(3));
+
+    miss(4);
+    s.seen[0].is_unfit = true;
+    state_replicas(&s.state, 4)[1].member = 2;
+    report(1, 3);
+    assert_int_equal(scene_choose(&s), 1 << 0 | 1 << 3);
+    assert_false(s.chosen[3].blame_is_open);
+}
+
 /* Members 2 and 3 are isolated and cannot reach member 0, which shares all chains with member 1. */
 static void isolate_two_for_one(void)
 {
@@ -250,6 +288,8 @@ TEST_GROUP(cluster_choice)
         cmocka_unit_test(the_centre_of_a_star_goes),
         cmocka_unit_test(one_accuser_has_no_more_than_one_removed),
         cmocka_unit_test(the_blame_for_a_link_of_the_leader_is_open_until_the_rows_have_changed),
+        cmocka_unit_test(only_the_known_row_of_a_third_voter_speaks_against_the_leader),
+        cmocka_unit_test(the_blame_is_not_open_if_the_member_would_go_anyway),
         cmocka_unit_test(one_member_makes_way_for_two),
         cmocka_unit_test(a_member_awaits_a_successor_only_to_keep_working_replicas),
         cmocka_unit_test(a_member_stays_unless_two_can_take_its_replicas),
