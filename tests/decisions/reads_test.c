@@ -7,6 +7,7 @@
 #include "engine/replication/read_lease.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/knock.h"
 
 static struct call {
     struct wire_frame frame;
@@ -241,6 +242,23 @@ static void a_read_is_refused_if_the_tail_has_no_lease(void **unused)
     CASE(rig_chain("DA"), is_refused_after_answer_of(A));
 }
 
+/* True if a read of that class, which the worker lacks, shows that clients reach its port. */
+static bool counts_as_visit(uint16_t class)
+{
+    MAKE(rig.set->visits, 1)->own_ip = 1;
+    call.frame.class = class;
+    assert_false(reads());
+    return rig.set->visits->is_reached;
+}
+
+static void of_the_refused_reads_only_a_ping_counts_as_a_visit(void **unused)
+{
+    (void)unused;
+    CASE(counts_as_visit(WIRE_PING_CLASS));
+    CASE(!counts_as_visit(1));
+    CASE(call.frame.class = WIRE_PING_CLASS, !reads()); /* nobody wants to know */
+}
+
 TEST_GROUP(reads)
 {
     const struct CMUnitTest tests[] = {
@@ -256,6 +274,7 @@ TEST_GROUP(reads)
         cmocka_unit_test(a_lease_alone_does_not_let_a_member_answer),
         cmocka_unit_test(local_reads_and_scans_under_way_need_no_read_lease),
         cmocka_unit_test(a_read_is_refused_if_the_tail_has_no_lease),
+        cmocka_unit_test(of_the_refused_reads_only_a_ping_counts_as_a_visit),
     };
     return GROUP_RUN(tests);
 }
