@@ -1095,6 +1095,36 @@ static void a_stale_key_stays_if_its_successor_is_left_out(void **state)
     }
 }
 
+/* Restores a newer "map" of so many elements, as `lost` does if its estimate sees no obstacle. */
+static void leave_out_newer_map(unsigned elements, size_t value_bytes)
+{
+    static const char value[1000];
+    const struct stored_key newer = {
+        .bucket = bucket, .key = TORC_TEXT("map"), .type = TORC_TYPE_MAP, .version = UINT32_MAX};
+    struct key_writer *writer = new_sparing_writer(KEY_IF_OLDER);
+    assert_true(key_writer_begin(writer, &newer));
+    for (unsigned i = 0; i < elements; i++)
+        assert_true(
+            key_writer_add(writer, &(struct torc_element){{&i, sizeof i}, {value, value_bytes}}));
+    assert_true(key_writer_end(writer, &newer) && key_writer_settle(writer));
+    assert_true(writer->left_out == 1 && writer->keys == 0);
+    free(writer);
+}
+
+/* The first batch replaces the stale collection. If a later one is refused, no part may stay. */
+static void a_stale_collection_stays_until_its_successor_is_begun(void **state)
+{
+    (void)state;
+    create_cache(1, 100000);
+    fill_map("map", 5);
+    put_many("live:", 0, 50, 1000);
+    leave_out_newer_map(100, 1000);
+    assert_int_equal(length("map"), 5);
+    leave_out_newer_map(2000, 40);
+    assert_int_equal(length("map"), 0);
+    assert_int_equal(count_present("live:", 50), 50);
+}
+
 static bool stop_evicting(void *is_done, uint64_t done, uint64_t all, uint64_t keys)
 {
     (void)all;
@@ -1164,6 +1194,7 @@ TEST_GROUP(selective_restore)
         TEST(without_figures_a_restore_that_shrinks_no_used_cache_goes_on),
         TEST(a_cache_that_cannot_be_created_fails_no_restore),
         TEST(a_stale_key_stays_if_its_successor_is_left_out),
+        TEST(a_stale_collection_stays_until_its_successor_is_begun),
         TEST(a_cache_that_becomes_a_store_has_no_key_left_out),
     };
     return GROUP_RUN(tests);
