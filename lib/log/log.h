@@ -58,7 +58,8 @@ struct olog_writer {
     uint32_t part_bytes;              /* of an atomic append, unless a part has only one entry */
     uint64_t lock_ns;                 /* no append locks the log before that time */
     bool has_written;
-    bool is_full; /* the last append was refused as FULL */
+    bool has_met_trim; /* the anchor of some append was trimmed */
+    bool is_full;      /* the last append was refused as FULL */
 };
 
 struct olog_reader {

@@ -461,7 +461,9 @@ static void send_first(struct torc_log *log, struct olog_queued *batch)
         miss_position(log, batch);
         return;
     }
-    if (applied.number > writer->anchor.number || is_fenced(batch))
+    /* L5. The writer's first look does not show whether the log still has what was applied. */
+    const bool is_unchecked = applied.number != 0 && !writer->has_written && !writer->has_met_trim;
+    if (applied.number > writer->anchor.number || is_fenced(batch) || is_unchecked)
         writer->anchor = applied;
     send_batch(log, batch, writer->request, writer->anchor);
 }
@@ -670,6 +672,7 @@ static void appended(struct torc_log *log, enum olog_answer answer)
     struct olog_writer *writer = &log->writer;
     const enum torc_status status = writer->request->status;
     writer->unwritten->may_exist = answer == OLOG_DONE || answer == OLOG_UNKNOWN;
+    writer->has_met_trim |= answer == OLOG_TRIMMED;
     adjust_caution(log, answer);
     if (locks(writer->unwritten)) {
         const uint64_t locked_ns = olog_now_ns(log) - writer->request->sent_ns;

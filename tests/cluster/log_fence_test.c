@@ -105,6 +105,37 @@ static void begin_history(const char *text)
     append(&two, text);
 }
 
+/* The writer's look at the log's end says nothing about the history that the reader has applied. */
+static void the_first_append_notices_another_history(void **state)
+{
+    (void)state;
+    for (unsigned longer = 0; longer <= 1; longer++) {
+        begin_history("a");
+        open_one();
+        has(&one, "a");
+        begin_history("b");
+        if (longer)
+            append(&two, "c");
+        assert_int_equal(try_append(&one, "X", 0), TORC_STATUS_MISMATCH);
+        OPEN(&three, .apply = apply);
+        has(&three, longer ? "bc" : "b");
+    }
+}
+
+static void the_first_append_goes_on_if_what_was_applied_is_trimmed(void **state)
+{
+    (void)state;
+    begin_history("a");
+    open_one();
+    has(&one, "a");
+    append(&two, "b");
+    struct torc_action removal = olog_on_stream(one.log, TORC_DO_RANGE, TORC_REMOVES);
+    removal.number = removal.last_number = 0;
+    act(removal);
+    submit(&one, "c", 0, NULL);
+    UNTIL(one.log->writer.has_written);
+}
+
 static void a_fenced_append_notices_another_history_of_the_same_length(void **state)
 {
     (void)state;
@@ -305,6 +336,8 @@ TEST_GROUP(log_fence)
         TEST(an_entry_joins_only_a_plain_batch_with_the_same_conditions),
         TEST(the_first_batch_expects_an_empty_stream),
         TEST(an_append_expects_what_the_reader_has_applied),
+        TEST(the_first_append_notices_another_history),
+        TEST(the_first_append_goes_on_if_what_was_applied_is_trimmed),
         TEST(a_fenced_append_notices_another_history_of_the_same_length),
         TEST(a_position_that_has_passed_is_refused_without_a_request),
         TEST(an_entry_needs_the_term_in_which_it_was_submitted),
