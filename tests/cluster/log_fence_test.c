@@ -143,7 +143,17 @@ static void a_fenced_append_notices_another_history_of_the_same_length(void **st
     open_one();
     has(&one, "a");
     begin_history("b");
+    one.log->writer.has_met_trim = true; /* so that only the fence takes the reader's anchor */
     assert_int_equal(try_append(&one, "X", TORC_LOG_IF_CURRENT), TORC_STATUS_MISMATCH);
+}
+
+static void a_later_append_expects_the_writers_own_last_batch(void **state)
+{
+    (void)state;
+    open_one();
+    append(&one, "a");
+    one.log->writer.anchor.number++; /* it has written a batch that the log has lost since */
+    assert_int_equal(try_append(&one, "X", 0), TORC_STATUS_MISMATCH);
 }
 
 static void a_position_that_has_passed_is_refused_without_a_request(void **state)
@@ -339,6 +349,7 @@ TEST_GROUP(log_fence)
         TEST(the_first_append_notices_another_history),
         TEST(the_first_append_goes_on_if_what_was_applied_is_trimmed),
         TEST(a_fenced_append_notices_another_history_of_the_same_length),
+        TEST(a_later_append_expects_the_writers_own_last_batch),
         TEST(a_position_that_has_passed_is_refused_without_a_request),
         TEST(an_entry_needs_the_term_in_which_it_was_submitted),
         TEST(a_batch_follows_only_if_the_one_in_flight_cannot_break_its_conditions),
