@@ -68,8 +68,7 @@ void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, u
     struct segment_spare *spare);
 /*
  * Takes the file that has the spare's name, whatever its size, and overwrites it with zeros, so
- * that it keeps its blocks on any file system. Removes the name instead if anybody else uses the
- * file.
+ * that it keeps its blocks. Removes the name instead if anybody else uses the file.
  */
 void segment_spare_adopt(
     const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare);

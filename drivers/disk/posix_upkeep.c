@@ -252,8 +252,8 @@ void upkeep_end(struct upkeep *upkeep)
         upkeep_raise(upkeep, &upkeep->stop);
         (void)pthread_join(upkeep->thread, NULL);
     }
-    /* The spare stays for the next start, when the disk may be full. Also, to free a worker's can
-     * stop a disk for 10 ms, and with it the other nodes that use this disk. */
+    /* The spare stays for the next start, when the disk may be full. Also, freeing a worker's spare
+     * can stall a disk for 10 ms, and with it the other nodes that use this disk. */
     if (upkeep->spare.fd >= 0)
         (void)close(upkeep->spare.fd);
     (void)pthread_cond_destroy(&upkeep->work);

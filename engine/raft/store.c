@@ -332,7 +332,7 @@ uint64_t raft_store_tick(struct raft_store *store, uint64_t now_ns)
 /*
  * Rule J12 (A full disk costs no vote). When a segment has taken the last space that the driver had
  * kept, a snapshot makes the older segments unnecessary, and one of them becomes the next segment.
- * Otherwise this voter would soon stop to confirm entries, and the crash of one more would leave no
+ * Otherwise this voter would soon stop confirming entries, and the crash of one more would leave no
  * majority. The snapshot waits until it includes every entry of those segments. A state that
  * nearly fills a segment would only use up the space sooner. Planted bugs:
  * full_disk_costs_vote.

@@ -208,8 +208,10 @@ int torc_backup_verify(
  * - A new bucket with its own partitions costs its whole memory, which it takes from `default`. To
  *   give it less, create it first. If too little is free, a new cache is left out with a warning,
  *   and any other bucket fails the call.
- * - Where no other keys share the memory, as in a new cluster, the call is never refused, and
- *   neither is its repetition.
+ * - If `default` is a cache that has keys or cannot be read, such a bucket also fails the call
+ *   while the cache's usage is unknown, as when a node does not answer.
+ * - Otherwise, where no other keys share the memory, as in a new cluster, the call is never
+ *   refused, and neither is its repetition.
  *
  * Below level 7, a cache may still evict keys if programs fill it during the restore, or if the
  * estimate for a collection was too low. If a partition's memory is full, the call fails after 5 s,

@@ -461,11 +461,11 @@ static void send_first(struct torc_log *log, struct olog_queued *batch)
         miss_position(log, batch);
         return;
     }
+    if (applied.number > writer->anchor.number || is_fenced(batch))
+        writer->anchor = applied;
     /* L5. The writer's first look does not show whether the log still has what was applied. */
     const bool is_unchecked = applied.number != 0 && !writer->has_written && !writer->has_met_trim;
-    if (applied.number > writer->anchor.number || is_fenced(batch) || is_unchecked)
-        writer->anchor = applied;
-    send_batch(log, batch, writer->request, writer->anchor);
+    send_batch(log, batch, writer->request, is_unchecked ? applied : writer->anchor);
 }
 
 /* The last batch waits, since it may still get entries. A fenced one may follow only if the reader

@@ -132,6 +132,7 @@ static void the_first_append_goes_on_if_what_was_applied_is_trimmed(void **state
     struct torc_action removal = olog_on_stream(one.log, TORC_DO_RANGE, TORC_REMOVES);
     removal.number = removal.last_number = 0;
     act(removal);
+    one.log->reader.request.due_ns = UINT64_MAX; /* as if it were loading a large checkpoint */
     submit(&one, "c", 0, NULL);
     UNTIL(one.log->writer.has_written);
 }
@@ -152,7 +153,7 @@ static void a_later_append_expects_the_writers_own_last_batch(void **state)
     (void)state;
     open_one();
     append(&one, "a");
-    one.log->writer.anchor.number++; /* it has written a batch that the log has lost since */
+    one.log->writer.anchor.stamp++; /* as if the log had lost that batch */
     assert_int_equal(try_append(&one, "X", 0), TORC_STATUS_MISMATCH);
 }
 

@@ -26,6 +26,7 @@
 
 #define RESUME_NS   UINT64_C(30000000000)  /* for a leader to confirm the end of the pause */
 #define HANDOVER_NS UINT64_C(120000000000) /* for torcd's answer */
+#define OUTWAIT_US  2000000 /* at least; not every status has the heartbeat */
 
 static volatile sig_atomic_t has_signal;
 
@@ -159,6 +160,19 @@ static bool keys_fit(struct server *server)
                status_size(stored, sizes[0]), status_size(server_store_bytes(server), sizes[1]));
 }
 
+/* For 40 heartbeats after a handover that was given up, the status still shows the node as down,
+ * although it serves. Such a node must not be stopped unchecked. */
+static void outwait_handover(struct restart *restart)
+{
+    const struct status *status = &restart->status;
+    const json_t *member = status_member(status, restart->server->self.member.id);
+    if (member == NULL || !restart_is_down(member) || status_number(member, "replicas") == 0)
+        return;
+    const long long wait_us = 50 * status_number(status->json, "round_trip.heartbeat_us");
+    cli_sleep_ns(UINT64_C(1000) * (uint64_t)(wait_us > OUTWAIT_US ? wait_us : OUTWAIT_US));
+    server_ask_status(restart->server, restart->client, &restart->status);
+}
+
 static bool check(struct restart *restart)
 {
     struct server *server = restart->server;
@@ -176,6 +190,7 @@ static bool check(struct restart *restart)
                              "server, so it would start here without its data"))
             return false;
     }
+    outwait_handover(restart);
     return may_stop(restart);
 }
 
@@ -268,8 +283,10 @@ static bool hand_over(struct restart *restart)
                 restart_is_interrupted() ? "interrupted" : "timed out");
     }
     if (recv(fd, why, sizeof why - 1, 0) <= 0)
-        return refuse(restart, "torcd has not answered; run this command as root");
-    return why[0] == 0 || refuse(restart, why);
+        return refuse(restart,
+            geteuid() == 0 ? "torcd has ended meanwhile" : "only root may ask torcd to hand over");
+    return why[0] == 0 || SERVER_FAIL(server, CLI_NO, "node %u is not restarted: %s. Try again",
+                              server->self.member.id, why);
 }
 
 /* ---- the command ---- */
