@@ -26,7 +26,7 @@
 
 #define RESUME_NS   UINT64_C(30000000000)  /* for a leader to confirm the end of the pause */
 #define HANDOVER_NS UINT64_C(120000000000) /* for torcd's answer */
-#define OUTWAIT_US  2000000 /* at least; not every status has the heartbeat */
+#define OUTWAIT_US  2000000                /* at least; not every status has the heartbeat */
 
 static volatile sig_atomic_t has_signal;
 
