@@ -294,11 +294,11 @@ static enum olog_answer ask(struct olog_anchor anchor, struct torc_action action
 static void only_a_missing_anchor_is_another_history(void **state)
 {
     const struct olog_id start = olog_id(0, 0);
-    const struct torc_action look = olog_on_stream(one.log, TORC_DO_LOOK, 0);
     (void)state;
     append(&one, "a");
     const struct olog_anchor known = olog_anchor_at(one.at), other = {1, known.stamp + 1};
     OPEN(&one, .name = "log");
+    const struct torc_action look = olog_on_stream(one.log, TORC_DO_LOOK, 0);
     request = REQUEST(.guesses = false);
     assert_int_equal(ask(other, look), OLOG_DIVERGED);
     request = REQUEST(.guesses = true);
