@@ -20,6 +20,9 @@
 #   kubectl rollout restart statefulset/torc    # if only the ConfigMap has changed
 #   contrib/kubernetes/rollout
 #
+# Releases before 0.7.0 refuse the key "defaults" below. When you upgrade from one of them, change
+# only the image in your own manifest until you have run "torc upgrade finish".
+#
 # If a new pod does not become ready, correct the manifest and apply it again. If two are down, the
 # budget allows no eviction, so use "kubectl delete pod" on those that keep crashing. Without the
 # strategy OnDelete, start an update only while all pods are ready.
