@@ -20,7 +20,6 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "torc")
 PATIENCE_S = 90
 RUNS = 5    # behind a ratio with a spread
-STALL_S, CALM_S, CALM_WAIT_MAX_S = 0.015, 2.5, 20
 SHIPPED = runpy.run_path(str(ROOT / "tests/lab/shipped.py"))["settings"]()     # of a new cluster of three
 T = TypeVar("T")
 Figures = dict[str, float]
@@ -54,16 +53,6 @@ class Bench:
 
     def json(self, command: str) -> Any:
         return json.loads(output(*self.words(command)))
-
-    def wait_for_calm(self) -> None:
-        """Call it after processes with much memory have ended. A virtual machine may return that memory to its host,
-        in passes that are two seconds apart and stall all cores. This waits until such a pass is overdue."""
-        begun = stalled = now = time.monotonic()
-        while not self.quick and now - stalled < CALM_S and now - begun < CALM_WAIT_MAX_S:
-            time.sleep(0.001)
-            before, now = now, time.monotonic()
-            if now - before > STALL_S:
-                stalled = now
 
 
 # ---- processes ----
