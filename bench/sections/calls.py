@@ -7,7 +7,7 @@ from typing import Any
 
 from sections.etcd import Etcd
 from sections.rig import RUNS, Bench, Failed, Figures, Result, cost_cell, legend, medians, output, rate_cell, ratios
-from sections.rig import spread, table
+from sections.rig import spread, table, undisturbed
 from sections.stores import PIPELINED, Polled, PolledOnDisk, Proxy, Store, Torc, Valkey, lag_note
 
 YCSB: dict[str, dict[str, Any]] = {
@@ -23,8 +23,10 @@ Runs = list[Figures]
 
 def in_turns(stores: list[Store], rounds: int, seconds: float = 0.5, **load: Any) -> dict[str, Runs]:
     """Gives every store the same load. They must have its keys already."""
-    seen = [[store.measure(warmup=0.2, seconds=seconds, **(PIPELINED | load)) for store in stores]
-            for _ in range(rounds)]
+    def turn(store: Store) -> Figures:
+        return undisturbed(store.bench, lambda: store.measure(warmup=0.2, seconds=seconds, **(PIPELINED | load)))
+
+    seen = [[turn(store) for store in stores] for _ in range(rounds)]
     return {store.name: list(own) for store, own in zip(stores, zip(*seen))}
 
 

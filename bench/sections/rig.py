@@ -20,6 +20,8 @@ ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "torc")
 PATIENCE_S = 90
 RUNS = 5    # behind a ratio with a spread
+STOLEN_SHARE_MAX = 0.01     # of a run's time; more would decide its p99
+ATTEMPTS_MAX = 4            # at a run from which more was stolen
 SHIPPED = runpy.run_path(str(ROOT / "tests/lab/shipped.py"))["settings"]()     # of a new cluster of three
 T = TypeVar("T")
 Figures = dict[str, float]
@@ -164,6 +166,26 @@ class Servers:
     def resident(self) -> int:
         """Bytes of the first server."""
         return int(Path(f"/proc/{self.pids[0]}/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE")
+
+
+def stolen_s() -> float:
+    """Grows by the time for which a virtual machine's host keeps one of our cores waiting, on average."""
+    ours = {f"cpu{core}" for core in os.sched_getaffinity(0)}
+    lines = [line.split() for line in Path("/proc/stat").read_text(encoding="ascii").splitlines()]
+    return sum(int(line[8]) for line in lines if line[0] in ours) / os.sysconf("SC_CLK_TCK") / len(ours)
+
+
+def undisturbed(bench: Bench, run: Callable[[], T]) -> T:
+    """Repeats a run during which the host stopped this machine, and returns the least disturbed one.
+    That happens for some seconds after a process has freed much memory, as each run with DPDK does."""
+    attempts: list[tuple[float, T]] = []
+    for _ in range(bench.size(ATTEMPTS_MAX, 1)):
+        begun, stolen = time.monotonic(), stolen_s()
+        result = run()
+        attempts.append(((stolen_s() - stolen) / (time.monotonic() - begun), result))
+        if attempts[-1][0] <= STOLEN_SHARE_MAX:
+            break
+    return min(attempts, key=lambda attempt: attempt[0])[1]
 
 
 # ---- figures ----

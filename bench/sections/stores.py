@@ -163,14 +163,10 @@ class Torc(Store):
 class Polled(Store):
     """Polling processes with DPDK ports. They need all cores, so each run starts, fills and ends its own."""
     name = "torc, DPDK"
-    SETTLE_S = 3.5
 
     def measure(self, **load: object) -> Figures:
-        """Two to three seconds after a run, a virtual machine may stall, probably to return the
-        run's memory to its host. So this waits, or the stall would count against another store."""
         figures = super().measure(**load)
         del figures["cpu"]  # polling takes the same cores at any rate, so that is no cost of a call
-        time.sleep(self.bench.size(self.SETTLE_S, 0))
         return figures
 
     def command(self, **load: object) -> list[object]:
