@@ -315,6 +315,10 @@ static void follow_served(struct promise *promise, uint32_t place)
     partition->promised = promised < partition->promised ? promised : partition->promised;
     partition->members = members;
     partition->begun = state->chain[place].begun;
+    /* N7: a chain that resumes with an accepted loss forgets all its other holders, even those that
+     * are up. */
+    if (partition->is_reset && state->chain[place].loss.number != partition->reported_losses)
+        partition->given_up = ALL_NODES;
     partition->reported_losses = state->chain[place].loss.number;
     partition->is_reset = false;
     /* If the chain has resumed without a copy that an operator gave up, it has one copy fewer of
