@@ -214,12 +214,18 @@ bool program_back_up(
     return fine;
 }
 
-bool program_restore(
-    struct torc_client *client, struct backup_job *job, const struct program_backup *backup)
+bool program_restore_and_report(struct torc_client *client, struct backup_job *job,
+    const struct program_backup *backup, struct restore_report *report)
 {
     struct backup_reader reader;
     const bool fine = backup_open(&reader, job, backup->path) && has_ring(client, job) &&
-                      restore_file(&reader, client, &(struct restore_report){0});
+                      restore_file(&reader, client, report);
     backup_close(&reader);
     return fine;
+}
+
+bool program_restore(
+    struct torc_client *client, struct backup_job *job, const struct program_backup *backup)
+{
+    return program_restore_and_report(client, job, backup, &(struct restore_report){0});
 }

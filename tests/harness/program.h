@@ -8,6 +8,7 @@
 #define HARNESS_PROGRAM_H
 
 #include "lib/backup/backup.h"
+#include "lib/backup/restore.h"
 #include "tests/harness/world.h"
 
 struct program_config {
@@ -34,5 +35,7 @@ bool program_back_up(
     struct torc_client *client, struct backup_job *job, struct program_backup *backup);
 bool program_restore(
     struct torc_client *client, struct backup_job *job, const struct program_backup *backup);
+bool program_restore_and_report(struct torc_client *client, struct backup_job *job,
+    const struct program_backup *backup, struct restore_report *report);
 
 #endif

@@ -29,6 +29,7 @@ struct backups {
     uint64_t next_ns, stop_ns, restored_ns;
     struct saved last, chosen;
     struct increments increments;
+    uint64_t left_out;    /* keys that the restore says it had no room for in a cache */
     bool asks_for_repair; /* the restore has */
     bool met_read_only;   /* the last backup has, so it may have replayed entries in doubt */
 };
@@ -272,13 +273,22 @@ static void note_puts(struct backups *backups, struct torc_client *client, bool 
             is_restored && buckets_evict(&run->plan, i) && got.status == TORC_STATUS_NOT_FOUND;
         if (is_restored && !is_back && !is_evicted)
             run_fail(run, "restore", "a key lacks its saved value, or has no higher version");
+        /* The operator may have made the cache smaller than the value. The restore then deletes the
+         * key instead, and only counts it. */
+        const bool may_be_left_out = is_evicted && backups->left_out != 0;
         put.kind = HISTORY_PUT;
         put.of_restore = true;
         put.version = is_back ? got.version : 0;
-        put.outcome = is_restored ? TORC_DONE : TORC_OUTCOME_UNKNOWN;
+        put.outcome = is_restored && !may_be_left_out ? TORC_DONE : TORC_OUTCOME_UNKNOWN;
         put.start_ns = backups->restored_ns;
         put.end_ns = world_now_ns(run->world);
         history_add(&run->history, &put);
+        if (may_be_left_out) {
+            struct history_op removal = put;
+            removal.kind = HISTORY_DELETE;
+            removal.value = HISTORY_NOTHING;
+            history_add(&run->history, &removal);
+        }
     }
 }
 
@@ -286,7 +296,10 @@ static bool restore_by_force(struct backups *backups, struct torc_client *client
 {
     struct backup_job *job = &backups->job;
     job->options.flags |= TORC_RESTORE_FORCE;
-    const bool is_restored = program_restore(client, job, &backups->chosen.file);
+    struct restore_report report = {0};
+    const bool is_restored =
+        program_restore_and_report(client, job, &backups->chosen.file, &report);
+    backups->left_out = report.left_out;
     job->options.flags &= ~(uint32_t)TORC_RESTORE_FORCE;
     return is_restored;
 }
