@@ -27,6 +27,12 @@ static inline bool client_may_get_ticket(const struct client_request *read)
     return read->operation == WIRE_OP_LOOKUP || read->operation == WIRE_OP_DOUBTS;
 }
 
+static inline bool client_fetches_results_of_write(const struct client_request *read)
+{
+    return read->operation == WIRE_OP_ANSWER &&
+           (uint8_t)((const struct client_fetching *)read->context)->ticket == WIRE_TICKET_ENTRY;
+}
+
 /* Returns the context with which the call was submitted. */
 static inline const void *client_context_of(
     const struct client_core *core, const struct client_request *request)

@@ -216,6 +216,17 @@ static uint8_t timeout_weight(const struct client_path *path)
     return path->rto_ns >= CLIENT_RTO_LONG_NS ? 2 : 1;
 }
 
+/*
+ * True if a read that timed out asks another member next. One lost fragment causes a timeout, so a
+ * large read moves only if its member is silent. A new ring would move it too, but needs a leader.
+ * The results of a write wait for that ring, since the other members may not have kept them.
+ */
+static bool leaves_member(const struct client_request *read, const struct client_destination *asked)
+{
+    return read->large == CLIENT_NO_LARGE ||
+           (client_is_silent(asked) && !client_fetches_results_of_write(read));
+}
+
 static void timed_out(struct client_core *core, struct client_request *request)
 {
     struct client_destination *destination = &core->destinations[request->destination];
@@ -242,7 +253,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
     if (request->tries < UINT8_MAX)
         request->tries++;
     client_packet_release(core, request);
-    if (client_is_read(request) && request->large == CLIENT_NO_LARGE)
+    if (client_is_read(request) && leaves_member(request, destination))
         client_read_elsewhere(core, request);
 }
 
@@ -295,6 +306,7 @@ static void fire(struct client_core *core, struct client_request *request)
         (client_large_awaits_window(core, request) || client_train_timed_out(core, request) ||
             client_waits_in_deep_window(core, request)))
         return;
+    const uint8_t place = request->place;
     if (sent)
         timed_out(core, request);
     if (request->settles && client_settle_leaves_slot(core, request))
@@ -302,7 +314,10 @@ static void fire(struct client_core *core, struct client_request *request)
     if (sent && request->large != CLIENT_NO_LARGE && !request->opening &&
         core->large[request->large].active) {
         client_large_timeout(core, request);
-        return;
+        if (request->place == place)
+            return;
+        /* The next member is asked for the fragments that are missing. */
+        TORC_ASSERT(core->large[request->large].in_flight == 0);
     }
     request->state = CLIENT_DELAYED; /* on no list */
     client_dispatch(core, request);

@@ -180,7 +180,7 @@ struct wire_reply fake_answer(const struct fake_frame *to, uint16_t status)
         reply.session = (struct wire_session){0};
         reply.version = to->request.argument;
     }
-    if (to->request.operation == WIRE_OP_GET)
+    if (to->request.operation == WIRE_OP_GET || to->request.operation == WIRE_OP_ANSWER)
         reply.offset = (uint32_t)to->request.argument;
     return reply;
 }

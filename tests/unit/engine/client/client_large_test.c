@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/client/core.h"
+#include "engine/wire/level.h"
 #include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
 
@@ -19,14 +20,26 @@
 
 static uint8_t big[TORC_VALUE_BYTES_MAX];
 
-static int setup(void **state)
+static int start(void **state, struct fake *fake)
 {
-    struct fake *fake = fake_new();
     fake_start(fake);
     for (size_t i = 0; i < sizeof big; i++)
         big[i] = (uint8_t)(i * 7 + i / 251);
     *state = fake;
     return 0;
+}
+
+static int setup(void **state)
+{
+    return start(state, fake_new());
+}
+
+static int setup_spread(void **state)
+{
+    struct fake *fake = fake_new();
+    fake->config.spread_reads = true;
+    fake->spec.level = LEVEL_0_7;
+    return start(state, fake);
 }
 
 static int teardown(void **state)
@@ -245,6 +258,124 @@ static void a_large_get_asks_for_ranges_of_one_version(void **state)
     assert_int_equal(result.value_bytes, BIG);
     assert_memory_equal(result.value, big, BIG);
     fake_result_free(&result);
+}
+
+#define ALL_MEMBERS UINT32_MAX
+
+/* Forgets all frames but the READs to these members, which are a bitmap. */
+static void keep_reads_to(struct fake *fake, uint32_t members)
+{
+    const uint32_t count = fake->frames;
+    fake->frames = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (fake->frame[i].frame.type == WIRE_FRAME_READ &&
+            (members >> fake->frame[i].member & 1) != 0)
+            fake->frame[fake->frames++] = fake->frame[i];
+}
+
+/* Lets a get time out, so that it goes to another member. Then the first one answers after all.
+ * Returns that member. */
+static uint32_t answer_late(struct fake *fake, struct fake_result *result)
+{
+    get_big(fake, result);
+    keep_reads_to(fake, ALL_MEMBERS);
+    for (unsigned i = 0; i < 100 && fake->frames == 1; i++) {
+        fake_run(fake, MS, 0);
+        keep_reads_to(fake, ALL_MEMBERS);
+    }
+    const uint32_t slow = fake->frame[0].member;
+    assert_int_equal(fake->frames, 2);
+    assert_int_not_equal(fake->frame[1].member, slow);
+    fake->frames = 1;
+    serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+    return slow;
+}
+
+/* Answers as the only member that is alive, in a cluster whose ring does not change. Returns how
+ * many READs that took. */
+static uint32_t serve_alone(struct fake *fake, uint32_t member, struct fake_result *result)
+{
+    uint32_t reads = 0;
+    while (!result->ended) {
+        keep_reads_to(fake, 1u << member);
+        reads += fake->frames;
+        serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+        fake_run(fake, MS, 0);
+    }
+    assert_int_equal(result->outcome, TORC_DONE);
+    assert_memory_equal(result->value, big, BIG);
+    fake_result_free(result);
+    return reads;
+}
+
+static void a_large_get_goes_on_elsewhere_if_its_member_dies(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    get_big(fake, &result);
+    const uint32_t other = (fake->frame[0].member + 1) % FAKE_MEMBERS;
+    serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+    serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+    const uint32_t missing = BIG / WIRE_REPLY_VALUE_MAX - WINDOW;
+    assert_int_equal(serve_alone(fake, other, &result), missing);
+}
+
+static void a_large_get_stays_with_a_member_that_lost_some_fragments(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    get_big(fake, &result);
+    const uint32_t member = fake->frame[0].member;
+    serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+    fake_forget(fake);
+    while (fake->frames == 0)
+        fake_run(fake, MS, 0);
+    assert_int_equal(fake->frame[0].member, member);
+    serve_alone(fake, member, &result);
+}
+
+static void a_large_get_returns_to_a_member_that_answered_late(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    const uint32_t slow = answer_late(fake, &result);
+    serve_alone(fake, slow, &result);
+}
+
+static void a_get_that_waited_for_a_slot_leaves_a_dead_member(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result, put[2];
+    for (uint32_t i = 0; i < 2; i++) /* they have both slots until they time out */
+        assert_int_equal(
+            fake_submit(fake, WIRE_OP_PUT, fake_key(fake, i, 0), big, BIG, 0, 200 * MS, &put[i]),
+            0);
+    fake_settle(fake);
+    const uint32_t slow = answer_late(fake, &result);
+    keep_reads_to(fake, ALL_MEMBERS);
+    assert_int_equal(fake->frames, 0);
+    serve_alone(fake, slow, &result);
+}
+
+static void the_results_of_a_write_wait_for_the_member_that_has_them(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    const uint64_t ticket = WIRE_TICKET_ENTRY;
+    assert_int_equal(fake_submit(fake, WIRE_OP_COMMIT, "key", big, 64, 0, 10000 * MS, &result), 0);
+    fake_settle(fake);
+    const uint32_t member = fake->frame[0].member;
+    struct wire_reply reply = fake_answer(&fake->frame[0], TORC_STATUS_OK);
+    reply.total = reply.bytes = sizeof ticket;
+    fake_forget(fake);
+    fake_reply(fake, member, &reply, &ticket);
+    fake_run(fake, MS, 0);
+    assert_int_equal(fake_count(fake, WIRE_OP_ANSWER), 1);
+    serve_reads(fake, big, BIG, 3, UINT32_MAX, 0);
+    fake_run(fake, 1000 * MS, 0);
+    keep_reads_to(fake, ~(1u << member));
+    assert_int_equal(fake->frames, 0);
+    serve_alone(fake, member, &result);
 }
 
 static void short_and_lost_answers_only_cost_more_of_them(void **state)
@@ -479,6 +610,16 @@ TEST_GROUP(client_large)
         cmocka_unit_test_setup_teardown(unknown_writes_leave_slots_to_others, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_large_get_asks_for_ranges_of_one_version, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_large_get_goes_on_elsewhere_if_its_member_dies, setup_spread, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_large_get_stays_with_a_member_that_lost_some_fragments, setup_spread, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_large_get_returns_to_a_member_that_answered_late, setup_spread, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_get_that_waited_for_a_slot_leaves_a_dead_member, setup_spread, teardown),
+        cmocka_unit_test_setup_teardown(
+            the_results_of_a_write_wait_for_the_member_that_has_them, setup_spread, teardown),
         cmocka_unit_test_setup_teardown(
             short_and_lost_answers_only_cost_more_of_them, setup, teardown),
         cmocka_unit_test_setup_teardown(
