@@ -143,6 +143,40 @@ static void no_packet_number_asks_for_a_delta(void **state)
     }
 }
 
+/* Node 1 is near the clients, and cut off from all other nodes. These are so far away that a client
+ * asks several nodes before one of them has answered. */
+static void a_near_node_with_an_old_ring_hides_no_newer_one(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 8 };
+    struct world_config config = world_shipped();
+    config.nodes = 4;
+    config.far_hosts = 1u << 2 | 1u << 3 | 1u << 4;
+    config.far_ns = 24 * MS;
+    config.heartbeat_ns = 200 * MS;
+    config.lease_ns = 2000 * MS;
+    struct world *world = serving(&config);
+    struct caller *caller[CLIENTS];
+    for (unsigned i = 0; i < CLIENTS; i++)
+        caller[i] = caller_create(world, i, 0);
+    for (unsigned id = 2; id <= config.nodes; id++) {
+        world_cut(world, 1, id, true);
+        world_cut(world, id, 1, true);
+    }
+    world_run(world, 10 * config.lease_ns);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        const uint64_t begun_ns = world_now_ns(world);
+        assert_true(caller[i]->core->ring->epoch < world_ring(world)->epoch);
+        caller[i]->core->ring->bucket[0].memory++; /* so that no delta fits */
+        caller[i]->core->epoch_seen = world_ring(world)->epoch;
+        catch_up(caller[i]);
+        assert_in_range(world_now_ns(world) - begun_ns, 0, 10 * config.far_ns);
+    }
+    for (unsigned i = 0; i < CLIENTS; i++)
+        caller_destroy(caller[i]);
+    world_destroy(world);
+}
+
 static void one_slow_answer_does_not_slow_the_next_requests(void **state)
 {
     (void)state;
@@ -205,6 +239,7 @@ TEST_GROUP(ring_fetch)
         cmocka_unit_test(deltas_suffice_through_stops_crashes_and_a_power_failure),
         cmocka_unit_test(a_client_gets_the_whole_ring_if_it_must),
         cmocka_unit_test(no_packet_number_asks_for_a_delta),
+        cmocka_unit_test(a_near_node_with_an_old_ring_hides_no_newer_one),
         cmocka_unit_test(one_slow_answer_does_not_slow_the_next_requests),
         cmocka_unit_test(questions_leave_room_for_raft_in_both_mailboxes),
     };
