@@ -41,7 +41,7 @@ struct admin {
     bool busy, mending, rests;
     bool must_upgrade; /* also while mending */
     bool granted;      /* the last was answered OK, and this one is the same */
-    bool crowded; /* the members have too little memory for the buckets that are still to come */
+    bool crowded;      /* there is no room for the buckets that are still to come */
     char broken[200];
     void (*story)(void *, const char *);
     void *context;
@@ -374,6 +374,17 @@ static bool is_lasting(const struct wire_admin *word)
     return word->verb == WIRE_VERB_ADD || word->verb == WIRE_VERB_DRAIN;
 }
 
+/* If a leader's clock jumps ahead, it may retire a new class before its bucket exists. The ring
+ * keeps those partitions, and a world has room for exactly those of its buckets. */
+static bool has_wasted_class(const struct admin *admin)
+{
+    const struct state *state = fate_state(admin->fate);
+    for (uint16_t i = 1; i < state->classes; i++)
+        if (ring_class_is_retired(&state->class[i]))
+            return world_clock_jumped_ns(admin->world) != 0;
+    return false;
+}
+
 static void answered(void *context, enum torc_status status, const struct wire_answer *answer)
 {
     struct admin *admin = context;
@@ -392,6 +403,9 @@ static void answered(void *context, enum torc_status status, const struct wire_a
         answer != NULL &&
         (strstr(answer->text, "memory.total") != NULL ||
             strstr(answer->text, "too little memory") != NULL))
+        admin->crowded = true;
+    if (admin->mending && admin->word.verb == WIRE_VERB_BUCKET && answer != NULL &&
+        strstr(answer->text, "too many partitions") != NULL && has_wasted_class(admin))
         admin->crowded = true;
     HAPPENED(setting, admin->word.verb == WIRE_VERB_SETTINGS && status == TORC_STATUS_OK);
     HAPPENED(floor, status == TORC_STATUS_OK && (admin->word.verb == WIRE_VERB_MIN_MEMBERS ||
