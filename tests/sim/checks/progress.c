@@ -33,6 +33,7 @@ struct progress_check {
     struct fault fault;            /* the last one */
     bool is_needed;                /* bystander_makes_node_needed has held during that fault */
     unsigned buckets, min_members; /* at the last look */
+    bool was_paused;               /* transfers were, at the last look */
     uint64_t look_ns;
 };
 
@@ -120,6 +121,14 @@ static bool are_too_many_drained(const struct state *state)
     for (const struct state_member *at = state->member; at < state->member + state->slots; at++)
         left += at->state != STATE_FREE && !at->is_witness && (at->flags & STATE_DRAINING) == 0;
     return left < state_min_members(state);
+}
+
+static bool has_read_only_chain(const struct state *state)
+{
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_is_read_only(state, p) && !state_is_retired(state, p))
+            return true;
+    return false;
 }
 
 bool progress_has_voters_without(const struct progress_check *check, unsigned id, unsigned other)
@@ -322,6 +331,10 @@ void progress_follow(struct progress_check *check)
         EXCUSED(bucket_without_nodes, are_too_many_drained(state)))
         end_due(check);
     check->buckets = state->buckets;
+    /* A pause repairs nothing, so a chain that it finds read-only after a hiccup stays so. */
+    if (state_transfers_paused(state) && !check->was_paused && has_read_only_chain(state))
+        end_due(check);
+    check->was_paused = state_transfers_paused(state);
     /* An operator's command may arrive late, and ask for the copy that a fault has taken. */
     if (check->run->plan.floors && state_min_members(state) > check->min_members &&
         now_ns < check->faults_ns)
