@@ -98,10 +98,13 @@ static bool serves_without(const struct run *run, unsigned id)
 }
 
 /* If the times of day were set during an outage, restarted nodes disagree with those that kept
- * running. The leader then waits for up to 3 s before it chooses a time, and so do expiries. */
-static bool clocks_were_set_in_outage(const struct run *run)
+ * running. So do two members of which one has a wrong clock. The leader then waits for up to 3 s
+ * before it chooses a time, and so do expiries. */
+static bool clocks_disagree_after_outage(const struct run *run)
 {
-    return !run->days.had_day && !clock_vote_is_settled(leader_of(run));
+    const struct membership *m = leader_of(run);
+    return (!run->days.had_day || days_wrong_is_no_minority(&run->days, &m->state)) &&
+           !clock_vote_is_settled(m);
 }
 
 /* An operator who moves members may make the cluster depend on the faulty one at any moment. */
@@ -341,7 +344,7 @@ void progress_follow(struct progress_check *check)
         end_due(check);
     check->min_members = state_min_members(state);
     if (check->due_ns == NEVER && now_ns >= check->faults_ns && serves_without(check->run, 0) &&
-        !clocks_were_set_in_outage(check->run))
+        !clocks_disagree_after_outage(check->run))
         begin_due(check, PROBE_WRITES);
     for (unsigned i = 0; i < PROBES; i++)
         judge(check, &check->probe[i]);

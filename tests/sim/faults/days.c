@@ -150,8 +150,7 @@ static void note_outage(struct days *days, unsigned id, const struct membership 
     days->timeless &= ~bit;
 }
 
-/* True if the node with the wrong clock is no minority of the members that have ever run. */
-static bool wrong_is_no_minority(const struct days *days, const struct state *state)
+bool days_wrong_is_no_minority(const struct days *days, const struct state *state)
 {
     unsigned members = 0;
     for (uint16_t i = 0; i < state->slots; i++)
@@ -166,7 +165,7 @@ static bool could_not_know(const struct days *days, const struct membership *m)
     if (m->clocks.source == CLOCK_FROM_SURE)
         return false;
     return !days->had_day || (jumped_ns != 0 && jumped_ns + TOLD_NS >= days->seen_ns) ||
-           wrong_is_no_minority(days, &m->state) ||
+           days_wrong_is_no_minority(days, &m->state) ||
            (days->wrong != 0 && m->clocks.source == CLOCK_FROM_FEW);
 }
 
@@ -234,7 +233,7 @@ void days_follow(struct days *days, unsigned id)
     if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
         periods_add(&days->blind, days->seen_ns, now_ns + TOLD_NS);
     note_absence(days, &m->state);
-    if (wrong_is_no_minority(days, &m->state))
+    if (days_wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&
         !EXCUSED(clock_stopped_short, stopped_short(days, &m->state, ahead_ms)) &&

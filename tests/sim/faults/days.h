@@ -57,6 +57,8 @@ void days_follow(struct days *days, unsigned id);
 void days_heal(struct days *days);
 /* Even corrected clocks differ a little. Most of them are at most this far ahead. */
 int64_t days_most_ahead_ms(const struct days *days);
+/* True if the node with the wrong clock is no minority of the members that have ever run. */
+bool days_wrong_is_no_minority(const struct days *days, const struct state *state);
 /* True if no node could know how much time passed between these two moments. */
 bool days_were_blind(const struct days *days, uint64_t from_ns, uint64_t to_ns);
 /* True if an outage of all nodes was measured by their times of day between these two moments. */
