@@ -168,11 +168,17 @@ class Servers:
         return int(Path(f"/proc/{self.pids[0]}/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE")
 
 
-def stolen_s() -> float:
-    """Grows by the time for which a virtual machine's host keeps one of our cores waiting, on average."""
+def core_seconds(*columns: int) -> float:
+    """Sums up these columns of /proc/stat, and returns the average of our cores."""
     ours = {f"cpu{core}" for core in os.sched_getaffinity(0)}
     lines = [line.split() for line in Path("/proc/stat").read_text(encoding="ascii").splitlines()]
-    return sum(int(line[8]) for line in lines if line[0] in ours) / os.sysconf("SC_CLK_TCK") / len(ours)
+    ticks = sum(int(line[column]) for line in lines if line[0] in ours for column in columns)
+    return ticks / os.sysconf("SC_CLK_TCK") / len(ours)
+
+
+def stolen_s() -> float:
+    """Grows by the time for which a virtual machine's host keeps one of our cores waiting, on average."""
+    return core_seconds(8)
 
 
 def undisturbed(bench: Bench, run: Callable[[], T]) -> T:
