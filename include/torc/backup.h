@@ -41,7 +41,7 @@ enum torc_restore_flag {
     TORC_RESTORE_SELECTED = 1, /* `buckets` and `prefix` choose the keys to restore */
     TORC_RESTORE_MISSING = 2,  /* writes only keys that do not exist */
     TORC_RESTORE_DRY_RUN = 4,  /* changes nothing, and counts what it would change */
-    TORC_RESTORE_FORCE = 8, /* writes keys even if others lose their memory or are evicted */
+    TORC_RESTORE_FORCE = 8,    /* writes keys even if others lose their memory or are evicted */
 };
 
 struct torc_names {
