@@ -3,7 +3,7 @@
  * From which log a chain resumes after a power failure. It has three nodes on disk, and
  * min_members 2. copies.pml has the whole life cycle of copies, with honest disks. This model adds
  * what decides between logs: members that were dropped shortly before the failure, stamps, a disk
- * that loses its synced end, and a forced recovery.
+ * that loses its synced end, a forced recovery, and a last member whose data path fails.
  *
  * Sets of nodes and logs are bit masks. Write i is bit i of a log, so the greater log has the later
  * last entry. Each step has a condition, may_NAME, and an effect. With -DTRAIL the nodes keep their
@@ -28,6 +28,9 @@
 #ifndef FULL
 #define FULL 0 /* the joiner of a read-only chain may lack log memory (N8) */
 #endif
+#ifndef DEAF
+#define DEAF 0 /* one node's data path fails for good, while it stays up (G10) */
+#endif
 
 /* ---- what must hold ---- */
 
@@ -44,8 +47,11 @@
 #define DROPPED_ALONE (KEPT + 6)
 #define PROMOTED_EARLY (KEPT + 7)
 #define COMMITS_BESIDE_HOLDER (KEPT + 8)
+#define RESTARTED_RELIEVES (KEPT + 9)
+#define OUTDATED_RELIEVES (STAYS + 1)
 #define DROPPED_FORGOTTEN (SERVES + 1)
 #define SOLE_HOLDER_WAITS (SERVES + 2)
+#define DEAF_MEMBER_STAYS (SERVES + 3)
 #ifndef BUG
 #define BUG 0
 #endif
@@ -91,6 +97,7 @@ bool has_new_entry; /* a later ring has one */
 /* ---- for the faults and the properties only ---- */
 
 byte liar = NONE, frozen; /* the disk that will go back, and to which log */
+byte deaf;                /* a set of at most one node */
 byte acked, shown, writes, faults;
 byte owed[3];             /* what was acknowledged while the node was a holder */
 bool has_lied, was_forced, excused;
@@ -128,7 +135,7 @@ inline replace_ring() {
 #define may_learn(n) (IN(n, late & up))
 inline learn(m) { old_synced = old_synced & SYNCED(m); late = late & ~BIT(m); old_place[m] = 0 }
 
-#define HOLDER_WAITS ((holders & up & ~serving & ~outdated) != 0)
+#define HOLDER_WAITS ((holders & up & ~serving & ~outdated & ~deaf) != 0)
 #define IS_SOLE (forced && length > 0 && BUG != SOLE_HOLDER_WAITS && \
     (holders == serving || BUG == COMMITS_BESIDE_HOLDER))
 
@@ -164,7 +171,7 @@ inline settle() {
 #define OLD_PRED(n) (PRECEDES(0, n) -> 0 : (PRECEDES(1, n) -> 1 : (PRECEDES(2, n) -> 2 : n)))
 #define IS_FED(n) ((IN(n, serving) && HEAD != n || joiner == n) && !IN(PRED(n), late))
 #define SOURCE(n) (IN(n, late) -> OLD_PRED(n) : (IS_FED(n) -> PRED(n) : n))
-#define may_receive(n) (entries[n] != entries[SOURCE(n)])
+#define may_receive(n) (entries[n] != entries[SOURCE(n)] && !IN(n, deaf) && !IN(SOURCE(n), deaf))
 
 #define COMMITS (!read_only || trickles && joiner != NONE)
 #define COUNTED (serving | (read_only -> BIT(joiner) : 0))
@@ -179,8 +186,8 @@ inline commit() {
 
 /* ---- joins ---- */
 
-#define may_agree(n) (length > 0 && joiner != n && IN(n, up & ~serving & ~late) && \
-    (serving & late) == 0 && (IN(n, holders) -> !IN(joiner, holders) : joiner == NONE && !HOLDER_WAITS))
+#define may_agree(n) (length > 0 && joiner != n && IN(n, up & ~serving & ~late & ~deaf) && \
+    (serving & (late | deaf)) == 0 && (IN(n, holders) -> !IN(joiner, holders) : joiner == NONE && !HOLDER_WAITS))
 inline agree() {
   joiner = n; AGE(n) = 0;
   entries[n] = COMMON(entries[n], entries[TAIL]); committed[n] = committed[n] & entries[n];
@@ -250,6 +257,27 @@ inline resume() {
   AGE(n) = 0; add_member(n)
 }
 
+/* ---- isolation ---- */
+
+/* The leader drops a joiner at a silent link, and takes the deaf node out if another serves (G4). */
+#define may_isolate(n) (IN(n, deaf) && (IN(n, serving) && (length > 1 || joiner != NONE) || joiner == n))
+inline isolate() {
+  if :: IN(n, serving) && length > 1 -> replace_ring(); serving = serving & ~deaf :: else fi;
+  changed = 1
+}
+
+/* Holders whose copy needs no second one. */
+#define SURE (BACK & ~serving & ~restarted & ~outdated)
+#define RELIEVERS (BUG == DEAF_MEMBER_STAYS -> 0 : SURE | BACK & ~serving & \
+    (BUG == RESTARTED_RELIEVES -> restarted & ~outdated : (BUG == OUTDATED_RELIEVES -> ~restarted : 0)))
+#define may_relieve(n) (length == 1 && serving == deaf && joiner == NONE && \
+    IN(n, RELIEVERS & ~late) && IS_SETTLED(n))
+inline relieve() {
+  serving = 0; length = 0;
+  for (i : 0 .. 6) { age[i]++ }
+  AGE(n) = 0; add_member(n)
+}
+
 /* ---- faults ---- */
 
 #define MAY_FAIL (FAULTS == 0 || faults < FAULTS)
@@ -260,6 +288,7 @@ inline resume() {
 #define may_crash(set) (MAY_FAIL && WITHIN(set, (LATE -> 7 : up)))
 #define may_return(n) (!IN(n, up))
 #define may_freeze(n) (SHORT && liar == NONE)
+#define may_deafen(n) (DEAF && deaf == 0)
 #define may_trim(n) (BUG == DROPPED_TRIMMED && IN(n, dropped & up) && joiner != n)
 
 inline take_down(set) {
@@ -304,7 +333,9 @@ inline check_nodes() {
 inline check_rest() {
   nodes = (has_lied || was_forced -> BACK : up);
   x = (COUNT(nodes) >= 2 || forced && BACK == holders) && (outdated == 0 || (BACK & ~outdated) != 0);
-  check(SERVES, !x || !read_only && serving == up && committed[TAIL] == entries[HEAD])
+  /* Beside a deaf node, both others must be up. It keeps a chain for which neither is a sure holder. */
+  x = x && (deaf == 0 || (up | deaf) == 7 && ((serving | SURE) & ~deaf) != 0);
+  check(SERVES, !x || !read_only && serving == (up & ~deaf) && committed[TAIL] == entries[HEAD])
 }
 
 /* ---- fewer states: nothing here is a rule ---- */
@@ -318,7 +349,7 @@ inline merge() {
 }
 
 #define RANK(m) (IN(m, serving) -> (chain[0] == m -> 3 : (chain[1] == m -> 2 : 1)) << 24 : \
-    (liar == m) << 20 | (joiner == m) << 19 | IN(m, up) << 18 | IN(m, holders) << 17 | \
+    IN(m, deaf) << 21 | (liar == m) << 20 | (joiner == m) << 19 | IN(m, up) << 18 | IN(m, holders) << 17 | \
     IN(m, restarted) << 16 | IN(m, late) << 15 | AGE(m) << 9 | entries[m] << 6 | stable[m] << 3 | \
     committed[m])
 #define SWAP_IN(set) set = (IN(i, set) != IN(i + 1, set) -> set ^ 3 << i : set)
@@ -332,7 +363,7 @@ inline rename() {
     if
     :: RANK(i) < RANK(i + 1) ->
        SWAP_IN(serving); SWAP_IN(holders); SWAP_IN(up); SWAP_IN(restarted); SWAP_IN(outdated);
-       SWAP_IN(dropped); SWAP_IN(late); SWAP_AT(entries, i); SWAP_AT(stable, i);
+       SWAP_IN(dropped); SWAP_IN(late); SWAP_IN(deaf); SWAP_AT(entries, i); SWAP_AT(stable, i);
        SWAP_AT(committed, i); SWAP_AT(owed, i); SWAP_AT(old_place, i); SWAP_AT(age, i);
        SWAP_AT(age, 3 + i); joiner = RENAMED(joiner); liar = RENAMED(liar);
        for (k : 0 .. 2) { chain[k] = (k < length -> RENAMED(chain[k]) : 0) }
@@ -344,7 +375,7 @@ inline rename() {
 /* ---- all steps ---- */
 
 mtype = { Learn, Write, Sync, Receive, Commit, Agree, Trickle, Promote, GoOn, Resume, Lag, Cut, Crash,
-    Return, Freeze, Trim, Force, Rest };
+    Return, Freeze, Trim, Force, Deafen, Isolate, Relieve, Rest };
 
 inline step() {
   if
@@ -365,6 +396,9 @@ inline step() {
   :: act == Freeze -> liar = n; frozen = stable[n]; FROZEN_AGE = STABLE_AGE(n)
   :: act == Trim -> entries[n] = committed[n]; stable[n] = committed[n]
   :: act == Force -> force()
+  :: act == Deafen -> deaf = BIT(n)
+  :: act == Isolate -> isolate()
+  :: act == Relieve -> relieve()
   :: act == Rest -> check_rest()
   fi
 }
@@ -385,13 +419,13 @@ end:
         if
         NODE(may_learn, Learn) NODE(may_sync, Sync) NODE(may_receive, Receive)
         NODE(may_commit, Commit) NODE(may_agree, Agree) NODE(may_promote, Promote)
-        NODE(may_resume, Resume)
+        NODE(may_resume, Resume) NODE(may_isolate, Isolate) NODE(may_relieve, Relieve)
         :: else
         fi
      /* what may happen, or never */
      NODE(may_write, Write) NODE(may_return, Return) NODE(may_trickle, Trickle) NODE(may_lag, Lag)
      NODE(may_freeze, Freeze) NODE(may_trim, Trim) ONE(may_go_on, GoOn, 0) ONE(may_force, Force, 0)
-     SET(may_crash, Crash) SET(may_cut, Cut)
+     NODE(may_deafen, Deafen) SET(may_crash, Crash) SET(may_cut, Cut)
      fi;
      d_step {
        printm(act); printf(" %d", n);
