@@ -408,8 +408,9 @@ static void choose_serving(struct choosing *c)
  *   fewer than min_members.
  *
  * Rule G4 (Chains avoid silent links). An isolated member leaves each chain as soon as another full
- * member of it is up. No member joins a chain to which it has a silent link, since that repair
- * would stop the chain again. Planted bugs: join_over_silent_link.
+ * member of it is up, or a holder can relieve it (rule G10). No member joins a chain to which it
+ * has a silent link, since that repair would stop the chain again. Planted bugs:
+ * join_over_silent_link.
  *
  * Rule G5 (A choice must last). The leader hands over or isolates only once a fault has lasted for
  * data_away, so that a brief one moves neither the lead nor replicas. A leader that is stopping or

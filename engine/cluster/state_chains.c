@@ -406,11 +406,20 @@ bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t sl
            (resumed->ahead == 0 || state_is_joiner(state, place, slot));
 }
 
+/* True if the chain's only full member is isolated, and nobody is joining it. */
+static bool is_left_to_isolated(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    return chain->length == 1 && chain->joined == 0 &&
+           state_is_isolated(&state->member[state_replicas(state, place)[0].member]);
+}
+
 /* Makes one replica the only full member. The other holders become former members (N6). */
 static void chain_continue_with(struct state *state, uint32_t place, struct ring_replica replica)
 {
     struct state_chain *chain = &state->chain[place];
-    TORC_ASSERT(!state_is_served(state, place) && chain->joined == 0);
+    TORC_ASSERT(!state_is_served(state, place) || is_left_to_isolated(state, place));
+    TORC_ASSERT(chain->joined == 0);
     while (chain->length > 0)
         state_holder_leaves(state, place, 0);
     state_former_forget(state, place, replica.member);
@@ -421,7 +430,15 @@ static void chain_continue_with(struct state *state, uint32_t place, struct ring
     chain->flags &= STATE_CHAIN_READ_ONLY | STATE_CHAIN_FORCED;
 }
 
-/* The steps of a chain that nobody serves, which continuation.c chooses. Returns as step_apply. */
+/* True for the steps by which a chain goes on from a holder's whole log. */
+static bool resumes(const struct command_step *step)
+{
+    return step->type == COMMAND_RESUME || step->type == COMMAND_RESUME_TRUSTED ||
+           step->type == COMMAND_RELIEVE;
+}
+
+/* The steps of a chain that nobody serves, which continuation.c chooses, and RELIEVE. Returns as
+ * step_apply. */
 static bool continuation_apply(
     struct state *state, const struct command_step *step, struct state_result *result)
 {
@@ -458,7 +475,7 @@ static bool continuation_apply(
         chain->resumed = (struct state_resumed){0};
         return true;
     default:
-        TORC_ASSERT(step->type == COMMAND_RESUME || step->type == COMMAND_RESUME_TRUSTED);
+        TORC_ASSERT(resumes(step));
         if (!state_is_holder(state, p, step->slot) && !state_consults(state, p, step->slot))
             return false;
         if (chain->resumed.ahead != 0) /* that record stays, so no further loss would show */
@@ -534,6 +551,9 @@ static bool step_apply(
     case COMMAND_SEARCH_ENDS:
     case COMMAND_GIVE_UP:
         return !state_is_served(state, p) && continuation_apply(state, step, result);
+    case COMMAND_RELIEVE:
+        return is_left_to_isolated(state, p) && state_may_relieve(state, p, step->slot) &&
+               continuation_apply(state, step, result);
     case COMMAND_STRIKE:
         if (state->level < LEVEL_0_5 ||
             !(state_is_former(state, p, step->slot) || state_awaits_log(state, p, step->slot)))
@@ -594,8 +614,7 @@ void state_apply_logs(
         if (state->losses.count != losses && logs->log[i].last == 0)
             chain->loss.kind = STATE_LOSS_EMPTY;
         /* A known loss stays on record, or the next total stop would hide it. */
-        if ((step.type != COMMAND_RESUME && step.type != COMMAND_RESUME_TRUSTED) ||
-            chain->resumed.ahead != 0)
+        if (!resumes(&step) || chain->resumed.ahead != 0)
             continue;
         const struct state_resumed resumed = {.epoch = chain->epoch, .last = logs->log[i].last};
         chain->resumed = is_accepted ? (struct state_resumed){0} : resumed;

@@ -654,11 +654,26 @@ static void a_stuck_joiner_makes_way_long_before_data_away(void **unused)
     sick_end(&sick);
 }
 
-/* The remedy of docs/operating/troubleshooting.md, if the wrong end was left behind. */
-static void chains_resume_once_a_deaf_last_member_is_stopped(void **unused)
+/* The wrong end is left behind, and a holder then relieves the deaf one (G10). */
+static void chains_resume_without_a_deaf_last_member(void **unused)
 {
     (void)unused;
     struct sick sick = sick_begin(world_shipped(), 200);
+    unsigned id = sick_follower(&sick, 1);
+    deafen_during_a_stall(&sick, &id);
+    assert_writes_resume(&sick, 4 * LEASE_NS);
+    assert_int_equal(world_newest(sick.world)->losses.count, 0);
+    sick_end(&sick);
+}
+
+/* Below level 7, that needs the remedy of docs/operating/troubleshooting.md. */
+static void chains_resume_once_a_deaf_last_member_is_stopped(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.older = ~0u;
+    config.older_level = LEVEL_0_6;
+    struct sick sick = sick_begin(config, 200);
     unsigned id = sick_follower(&sick, 1);
     deafen_during_a_stall(&sick, &id);
     sick_run(&sick, 12 * LEASE_NS);
@@ -963,6 +978,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_member_does_not_lag_for_its_link_to_an_isolated_one),
         cmocka_unit_test(a_drain_does_not_count_on_a_member_that_is_about_to_be_isolated),
         cmocka_unit_test(a_stuck_joiner_makes_way_long_before_data_away),
+        cmocka_unit_test(chains_resume_without_a_deaf_last_member),
         cmocka_unit_test(chains_resume_once_a_deaf_last_member_is_stopped),
         cmocka_unit_test(one_that_makes_progress_within_a_lease_stays),
         cmocka_unit_test(only_a_lag_that_lasts_needs_an_operator),

@@ -74,6 +74,11 @@ bool isolated_is_chosen(const struct membership *m, uint16_t slot);
 /* True if its wait for the isolation has begun. */
 bool isolated_is_going(const struct membership *m, uint16_t slot);
 
+/* ---- relief.c ---- */
+
+/* The former member that is to replace the chain's only full member (G10), or STATE_NO_SLOT. */
+uint16_t relief_of(const struct membership *m, uint32_t place);
+
 /* ---- penalty.c ---- */
 
 /* The length of the member's present probation, or of its last one. */

@@ -3,8 +3,8 @@
  * Isolates the members that choice_make has chosen, and takes them back (rules G4 and G5).
  *
  * Once a member has been chosen for long enough, it gets no more leases. When the last one has
- * ended, ISOLATE takes it out of its chains. It returns after it has been chosen to serve for its
- * whole probation (penalty.c).
+ * ended, ISOLATE takes it out of its chains. Where it is the last member, a holder may relieve it
+ * (relief.c). It returns after it has been chosen to serve for its whole probation (penalty.c).
  */
 #include <xxhash.h>
 
@@ -19,12 +19,18 @@
 
 /* True if the member is to be isolated, and ISOLATE would change something. An isolated member
  * keeps the chains of which it is the last one, so it leaves those later. */
-static bool has_to_go(const struct membership *m, uint16_t slot)
+static bool needs_isolate(const struct membership *m, uint16_t slot)
 {
     const struct choice_member *chosen = &m->isolation.choice.member[slot];
     return choice_isolates(chosen) && !chosen->awaits_successor &&
            (!state_is_isolated(&m->state.member[slot]) ||
                (chosen->can_leave && m->state.level >= LEVEL_0_4));
+}
+
+/* True if the member is to leave some chain, which it can do only without a lease. */
+static bool has_to_go(const struct membership *m, uint16_t slot)
+{
+    return needs_isolate(m, slot) || slot_set_has(&m->isolation.relieved, slot);
 }
 
 /* If most members seem to be at fault, it is probably the network. Isolating them would leave
@@ -174,12 +180,25 @@ static void block_leases(struct membership *m, const struct proposal *proposal)
         lease_book_block(&m->leader.leases, state_slot(&m->state, id));
 }
 
+static void block_leases_of_relieved(struct membership *m, const struct proposal *proposal)
+{
+    (void)proposal;
+    for (uint16_t i = 0; i < m->state.slots && m->consensus.inflight != 0; i++)
+        if (slot_set_has(&m->isolation.relieved, i))
+            lease_book_block(&m->leader.leases, i);
+}
+
+static bool is_without_lease(const struct membership *m, uint16_t slot)
+{
+    return isolated_is_due(m, slot) && lease_book_ended(&m->leader.leases, slot);
+}
+
 /* Proposes the reason, or the isolation itself once the state has that reason. */
 static bool isolate(struct membership *m, uint16_t slot, struct proposal *out)
 {
     const struct state_member *member = &m->state.member[slot];
     const enum command_why why = reason_for(m, slot);
-    TORC_ASSERT(has_to_go(m, slot));
+    TORC_ASSERT(needs_isolate(m, slot));
     if (member->why != why) {
         const struct command_reason reason = {.head = command_head(COMMAND_REASON, 0),
             .id = member->id,
@@ -203,8 +222,21 @@ static bool isolate_next(struct membership *m, enum choice_role role, struct pro
             TORC_ASSERT(chosen->replicas == 0); /* so no lease has to end */
             return isolate(m, i, out);
         }
-        if (isolated_is_due(m, i) && lease_book_ended(&m->leader.leases, i))
+        if (needs_isolate(m, i) && is_without_lease(m, i))
             return survivors_answered(m, DEPARTURE_ISOLATED, &i, 1) && isolate(m, i, out);
+    }
+    return false;
+}
+
+/* G10: takes an isolated member out of the chains in which a holder can relieve it. */
+static bool relieve_next(struct membership *m, struct proposal *out)
+{
+    for (uint16_t i = 0; m->isolation.going > 0 && i < m->state.slots; i++) {
+        if (slot_set_has(&m->isolation.relieved, i) && state_is_isolated(&m->state.member[i]) &&
+            is_without_lease(m, i) && relief_propose(m, i, out)) {
+            out->accepted = block_leases_of_relieved;
+            return true;
+        }
     }
     return false;
 }
@@ -224,7 +256,8 @@ static bool may_return(const struct membership *m, uint16_t slot)
 bool isolated_propose(struct membership *m, struct proposal *out)
 {
     /* Unfit members go first, so that none of them ends up as the last one of a chain. */
-    if (isolate_next(m, CHOICE_UNFIT, out) || isolate_next(m, CHOICE_CUT_OFF, out))
+    if (isolate_next(m, CHOICE_UNFIT, out) || isolate_next(m, CHOICE_CUT_OFF, out) ||
+        relieve_next(m, out))
         return true;
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (may_return(m, i))

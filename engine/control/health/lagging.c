@@ -42,6 +42,27 @@ static unsigned count_fit_others(const struct state *state, uint16_t slot)
     return count;
 }
 
+/* The same, with those that lag. A read-only chain takes these too. */
+static unsigned count_usable_others(const struct state *state, uint16_t slot)
+{
+    unsigned count = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        count += i != slot && state_is_usable(&state->member[i]);
+    return count;
+}
+
+/* For F13 and G10: notes the holders that could relieve the chain's only full member, if the chain
+ * could then get min_members from the `successors`. They may lag only because of that member. */
+static void note_relief(
+    const struct state *state, uint32_t place, unsigned successors, struct lag_standing *standing)
+{
+    const struct state_former *former = &state->chain[place].former;
+    for (unsigned i = 0; i < former->count; i++)
+        if (state_may_relieve(state, place, former->slot[i]) &&
+            successors >= state_class_of(state, place)->min_members)
+            slot_set_add(&standing->blocks, former->slot[i]);
+}
+
 /* For F13: notes whom a chain waits for, if it could take writes once this member is isolated.
  * It may first need a new member from among the `successors`. A chain has one joiner at a time, and
  * its former holders go first, so either of them keeps these out, too, if it is stuck. */
@@ -72,9 +93,12 @@ const struct lag_standing *lagging_standing(struct membership *m, uint16_t slot)
         return standing;
     *standing = (struct lag_standing){.changes = state->changes + 1};
     const unsigned successors = state_transfers_paused(state) ? 0 : count_fit_others(state, slot);
+    const unsigned usable = state_transfers_paused(state) ? 0 : count_usable_others(state, slot);
     for (uint32_t p = 0; p < state->places; p++) {
         if (state_role(state, p, slot) == STATE_ROLE_NONE)
             continue;
+        if (state_position(state, p, slot) >= 0)
+            note_relief(state, p, usable, standing);
         const bool joins = state_is_joiner(state, p, slot);
         if (!standing->may_lag_by_link)
             standing->may_lag_by_link = state_may_lag(state, p, slot, WIRE_LAG_LINK);

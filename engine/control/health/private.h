@@ -54,6 +54,13 @@ bool isolated_ends_join(const struct membership *m, uint32_t place, uint16_t joi
 /* True if any member is about to be isolated. */
 bool isolated_is_under_way(const struct membership *m);
 
+/* ---- relief.c ---- */
+
+/* Call after each choice. */
+void relief_note_choice(struct membership *m);
+/* Proposes that holders relieve this isolated member, whose lease has ended. True if it did. */
+bool relief_propose(struct membership *m, uint16_t slot, struct proposal *out);
+
 /* ---- penalty.c ---- */
 
 /* Counts that it has happened again. The count begins anew after some quiet minutes. */

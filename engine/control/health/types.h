@@ -267,6 +267,7 @@ struct isolation {
     uint64_t bars;    /* a hash of what bars joins, so that the plan follows it; 0: nothing does */
     uint32_t going;   /* members that are chosen to leave their chains */
     struct slot_set stuck;     /* members with a disk or a link that stops a chain (F13) */
+    struct slot_set relieved;  /* last members of a chain in which a holder is to take over (G10) */
     uint32_t remedies;         /* the sum of those for all waits, which shows when one changes */
     uint32_t widespread_looks; /* in a row, at which choice.is_widespread held */
 };

@@ -100,6 +100,7 @@ void view_update(struct membership *m)
         unfit_judge(m, i);
     look_at_voters(m);
     choice_make(&isolation->view, &isolation->choice);
+    relief_note_choice(m);
     isolated_note_choice(m, is_look);
     handover_note_choice(m);
 }

@@ -10,9 +10,15 @@
 #include "engine/cluster/state.h"
 
 /* Why a member is to leave chains. */
-enum departure { DEPARTURE_DOWN, DEPARTURE_RESTARTED, DEPARTURE_ISOLATED, DEPARTURES };
+enum departure {
+    DEPARTURE_DOWN,
+    DEPARTURE_RESTARTED,
+    DEPARTURE_ISOLATED,
+    DEPARTURE_RELIEVED,
+    DEPARTURES
+};
 
-/* When survivors_answered began to check a departure, and when it was called last. */
+/* When the leader began to check the survivors of a departure, and when it did so last. */
 struct survivors_check {
     uint64_t since_ns, looked_ns;
 };

@@ -42,6 +42,9 @@ bool lost_member_is_up(const struct state *state);
 /* peer_answered_since for a member of the cluster state. */
 bool survivor_answered_since(
     struct membership *m, const struct state_member *member, uint64_t at_ns);
+/* Returns the time since which survivors must have answered. Call it in each step of the leader
+ * for as long as the departure waits for them. */
+uint64_t survivors_check_since(struct membership *m, enum departure why);
 /* True if every chain that loses some of these members keeps one that has answered since, or has
  * none left. Else asks them; call again in the next step. */
 bool survivors_answered(

@@ -39,19 +39,25 @@ static bool chain_is_safe(
     return !keeps;
 }
 
-bool survivors_answered(
-    struct membership *m, enum departure why, const uint16_t *slot, unsigned count)
+uint64_t survivors_check_since(struct membership *m, enum departure why)
 {
     struct survivors_check *check = &m->leader.survivors[why];
-    bool goes[TORC_NODES_MAX] = {false}, all_answered = true;
     const uint64_t now_ns = membership_now(m);
     if (now_ns - check->looked_ns > CHECK_HEARTBEATS * m->config.heartbeat_ns)
         check->since_ns = now_ns;
     check->looked_ns = now_ns;
+    return check->since_ns;
+}
+
+bool survivors_answered(
+    struct membership *m, enum departure why, const uint16_t *slot, unsigned count)
+{
+    const uint64_t since_ns = survivors_check_since(m, why);
+    bool goes[TORC_NODES_MAX] = {false}, all_answered = true;
     for (unsigned i = 0; i < count; i++)
         goes[slot[i]] = true;
     for (uint32_t p = 0; p < m->state.places && m->state.claimed; p++)
-        all_answered &= chain_is_safe(m, p, goes, check->since_ns);
+        all_answered &= chain_is_safe(m, p, goes, since_ns);
     return all_answered;
 }
 

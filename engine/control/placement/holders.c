@@ -7,6 +7,7 @@
  *
  * A former member may be up and still unable to join, for example for lack of memory. After
  * data_away, a chain that has enough members goes on without it, and any other is left to the plan.
+ * But if the chain's last member is the one at fault, a former member relieves it (G10).
  *
  * A former member joins on the worker that has its copy, and does not wait until that has fetched
  * the snapshots of other chains. If that worker has no memory for the partition, the member does
@@ -127,8 +128,10 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
         const struct holder_report report = copy_table_report(m, place, slot);
         const struct state_member *member = &state->member[slot];
         const bool is_awaited = state_awaits_former(state, slot);
+        const bool is_spare = is_awaited && is_overdue && state_has_enough_members(state, place) &&
+                              relief_of(m, place) == STATE_NO_SLOT;
         if ((report.is_known && (report.suspect & unfit_to_join) != 0) || state_was_lost(member) ||
-            (is_awaited && is_overdue && state_has_enough_members(state, place)))
+            is_spare)
             return step_for(COMMAND_STRIKE, slot, 0);
         /* D14: during a split, the plan has no other member to offer. */
         const bool is_wanted =
