@@ -127,6 +127,12 @@ static void its_lease_ends_first(void **unused)
     CASE(give_lease(2), !goes_after(ISOLATION_LOOKS) && isolated_is_due(m, C));
     CASE(give_lease(1), !goes_after(1) && !isolated_is_due(m, C));
     CASE(give_lease(1), set_chain("C/a"), !goes_after(ISOLATION_LOOKS) && !isolated_is_due(m, C));
+    CASE(give_lease(1), report->held_epoch--, !goes_after(ISOLATION_LOOKS));
+    /* Nothing would block its leases while the command is under way. */
+    THEN(report->held_epoch++, m->isolation.relieved = (struct slot_set){0},
+        !isolated_propose(m, &proposed));
+    /* ISOLATE comes first, and here waits for the answer of D. */
+    CASE(give_lease(1), member[C].flags = 0, add_chain("CD"), !goes_after(ISOLATION_LOOKS));
 }
 
 /* The leader is the last member here, since it must answer before anybody is struck off. */

@@ -231,7 +231,7 @@ static bool isolate_next(struct membership *m, enum choice_role role, struct pro
 /* G10: takes an isolated member out of the chains in which a holder can relieve it. */
 static bool relieve_next(struct membership *m, struct proposal *out)
 {
-    for (uint16_t i = 0; m->isolation.going > 0 && i < m->state.slots; i++) {
+    for (uint16_t i = 0; i < m->state.slots; i++) {
         if (slot_set_has(&m->isolation.relieved, i) && state_is_isolated(&m->state.member[i]) &&
             is_without_lease(m, i) && relief_propose(m, i, out)) {
             out->accepted = block_leases_of_relieved;
