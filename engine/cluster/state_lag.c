@@ -152,10 +152,10 @@ static enum remedy remedy_at_floor(
     if (!has_spare_replica(state, state_class_of(state, place)) || !can_take_it_back ||
         (chain->joined != 0 && is_second_rack(state, place, position, chain->length + 1)))
         return REMEDY_NONE;
-    const bool has_relief = state_chain_lag(state, place) == RING_LAG_RETURNS &&
-                            !state_is_lagging(&state->member[state_joiner(state, place)]);
+    const bool has_ready_joiner = state_chain_lag(state, place) == RING_LAG_RETURNS &&
+                                  !state_is_lagging(&state->member[state_joiner(state, place)]);
     const bool is_newly_late = why == WIRE_LAG_LINK && !state_is_lagging(&state->member[slot]);
-    return has_relief || is_newly_late ? REMEDY_READ_ONLY : REMEDY_NONE;
+    return has_ready_joiner || is_newly_late ? REMEDY_READ_ONLY : REMEDY_NONE;
 }
 
 /*

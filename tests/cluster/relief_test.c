@@ -35,10 +35,10 @@ static bool has_lease(void)
     return membership_now(m) < m->heartbeat.lease.until_ns;
 }
 
-static bool is_relieved(struct world *world, void *unused)
+static bool is_relieved(struct world *world, void *chains_before)
 {
-    (void)unused;
-    return chains_left_to_it() < world_newest(world)->places;
+    (void)world;
+    return chains_left_to_it() < *(uint32_t *)chains_before;
 }
 
 /* Returns how many keys exist. */
@@ -52,8 +52,8 @@ static unsigned count_keys(void)
 
 static void assert_relief_within(uint64_t ns, unsigned keys)
 {
-    assert_int_equal(chains_left_to_it(), world_newest(sick.world)->places);
-    assert_true(world_run_until(sick.world, is_relieved, NULL, ns));
+    uint32_t chains = chains_left_to_it();
+    assert_true(world_run_until(sick.world, is_relieved, &chains, ns));
     assert_false(has_lease());
     sick_run(&sick, 2 * LEASE_NS);
     (void)sick_calls(&sick);
@@ -91,6 +91,7 @@ static void keep_the_wrong_end(struct world_config config, unsigned id)
     world_lose_if(sick.world, is_its_data, NULL);
     assert_true(world_accuse(sick.world, 1 + (id + 1) % 3));
     sick_run(&sick, 10 * MS);
+    assert_int_equal(chains_left_to_it(), world_newest(sick.world)->places);
     assert_relief_within(2 * LEASE_NS, keys);
     assert_it_returns();
 }
@@ -112,30 +113,47 @@ static void a_cache_keeps_its_keys(void **unused)
         keep_the_wrong_end(config, id);
 }
 
-/* The member has a lease again by the time that a holder can relieve it. */
-static void a_holder_may_return_after_the_isolation(void **unused)
+/* The head of the last chain crashes, its tail stands still, and the member between them is cut
+ * off. That one has a lease again by the time that the tail can relieve it. */
+static void return_after_the_isolation(struct world_config config)
 {
-    (void)unused;
-    struct world_config config = world_shipped();
-    config.nodes = 5;
-    config.voters = 5;
-    config.partitions = 1;
     sick = sick_begin(config, 200);
-    const struct ring_replica *replica = state_replicas(world_newest(sick.world), 0);
+    const struct ring_replica *replica =
+        state_replicas(world_newest(sick.world), config.partitions - 1);
     unsigned id[3];
     for (unsigned i = 0; i < 3; i++)
         id[i] = world_newest(sick.world)->member[replica[i].member].id;
-    last = id[0];
+    last = id[1];
     const unsigned keys = count_keys();
-    world_pause(sick.world, id[1], 8000 * MS);
-    world_kill(sick.world, id[2]);
+    world_pause(sick.world, id[2], 8000 * MS);
+    world_kill(sick.world, id[0]);
     sick_run(&sick, 5 * MS);
     world_lose_if(sick.world, is_its_data, NULL);
     sick_run(&sick, 7900 * MS);
     assert_true(state_is_isolated(state_member(world_newest(sick.world), last)) && has_lease());
     assert_relief_within(5000 * MS, keys);
-    world_start(sick.world, id[2]);
+    world_start(sick.world, id[0]);
     assert_it_returns();
+}
+
+static void a_holder_may_return_after_the_isolation(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.nodes = config.voters = 5;
+    config.partitions = 1;
+    return_after_the_isolation(config);
+}
+
+/* Nobody knows of a silent link between two nodes that do not vote, until they use it. */
+static void spare_nodes_do_not_try_one_after_the_other(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.nodes = WORLD_NODES_MAX;
+    config.partitions = 3;
+    config.max_lag_ns = 0;
+    return_after_the_isolation(config);
 }
 
 TEST_GROUP(relief)
@@ -144,6 +162,7 @@ TEST_GROUP(relief)
         cmocka_unit_test(writes_resume_after_about_a_lease),
         cmocka_unit_test(a_cache_keeps_its_keys),
         cmocka_unit_test(a_holder_may_return_after_the_isolation),
+        cmocka_unit_test(spare_nodes_do_not_try_one_after_the_other),
     };
     return GROUP_RUN(tests);
 }

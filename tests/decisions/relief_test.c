@@ -15,6 +15,8 @@ static void begin(void)
     for (uint16_t i = 0; i < state->slots; i++)
         m->isolation.choice.member[i].role = i == C ? CHOICE_CUT_OFF : CHOICE_SERVES;
     slot_set_add(&m->isolation.view.member[C].silent, A);
+    m->leader.leases = (struct lease_book){.slots = SLOTS_MAX, .leading = true, .at = 1};
+    MAKE(m->leader.leases.holder, SLOTS_MAX);
     report = m->copies;
     *report = (struct copy_record){
         .incarnation = 1, .held_epoch = EPOCH, .slot = A, .worker = 1, .last = 7};
@@ -38,24 +40,33 @@ static void only_a_copy_that_needs_no_second_one_will_do(void **unused)
     CASE(member[A].disk = 0, !state_may_relieve(state, 0, A));
 }
 
-static void it_is_chosen_only_if_it_cannot_join(void **unused)
+static void it_is_chosen_only_if_it_is_well_and_cannot_join(void **unused)
 {
     (void)unused;
-    CASE(relief_of(m, 0) == A);
-    CASE(set_chain("C/a"), relief_of(m, 0) == NOBODY);
-    CASE(set_chain("C+A/A"), relief_of(m, 0) == A);
-    CASE(set_chain("C+D/A"), relief_of(m, 0) == NOBODY);
-    THEN(silence(D), relief_of(m, 0) == A);
-    CASE(set_chain("C/AB"), relief_of(m, 0) == A);
-    THEN(silence(B), relief_of(m, 0) == B);
-    CASE(m->isolation.choice.member[A].role = CHOICE_NEEDED, relief_of(m, 0) == NOBODY);
-    CASE(announce_stop(A), relief_of(m, 0) == NOBODY);
+    CASE(relief_holds_chain(m, 0));
+    CASE(set_chain("C/a"), !relief_holds_chain(m, 0));
+    CASE(set_chain("C+A/A"), relief_holds_chain(m, 0));
+    CASE(set_chain("C+D/A"), !relief_holds_chain(m, 0));
+    THEN(silence(D), relief_holds_chain(m, 0));
+    CASE(set_chain("C/B"), !relief_holds_chain(m, 0));
+    CASE(m->isolation.choice.member[A].role = CHOICE_NEEDED, !relief_holds_chain(m, 0));
+    CASE(announce_stop(A), !relief_holds_chain(m, 0));
+    CASE(slot_set_add(&m->lag.stalls.full, A), !relief_holds_chain(m, 0));
+    THEN(class->durability = RING_DURABILITY_MEMORY, relief_holds_chain(m, 0));
+}
+
+static void look(unsigned times)
+{
+    relief_note_choice(m);
+    while (times-- > 0)
+        isolated_note_choice(m, true);
 }
 
 static bool proposes(void)
 {
+    look(ISOLATION_LOOKS);
     proposal_clear(&proposed);
-    if (!relief_propose(m, C, &proposed))
+    if (!relief_steps_propose(m, &proposed))
         return false;
     if (command_type(&proposed.command) == COMMAND_BATCH) {
         const struct command_batch batch = *PROPOSED(batch);
@@ -69,11 +80,14 @@ static void the_step_needs_a_sound_report_and_an_answer(void **unused)
     (void)unused;
     CASE(proposes() && command_level(&proposed.command) == LEVEL_0_7);
     CASE(set_chain("C+A/A"), !proposes());
-    CASE(set_chain("C/a"), !proposes());
+    CASE(add_chain("C/A"), set_chain("C/a"), !proposes());
+    CASE(set_chain("C/AB"), silence(B), proposes()); /* although B has not reported */
     CASE(report->held_epoch--, !proposes());
     CASE(report->suspect = WIRE_KEPT_DAMAGED, !proposes());
     CASE(m->control->config.incarnation++, !proposes()); /* A's own answer */
-    CASE(set_chain("D/A"), slot_set_add(&m->isolation.view.member[D].silent, A), !proposes());
+    /* Only C is isolated yet. */
+    CASE(add_chain("C/A"), set_chain("D/A"), slot_set_add(&m->isolation.view.member[D].silent, A),
+        !proposes());
 }
 
 static bool applies(void)
@@ -93,24 +107,6 @@ static void the_chain_resumes_from_that_copy_and_remembers_the_isolated_member(v
     CASE(proposes(), set_chain("C/a"), !applies());
 }
 
-/* True if the leader proposes the step after so many looks. */
-static bool goes_after(unsigned looks)
-{
-    relief_note_choice(m);
-    while (looks-- > 0)
-        isolated_note_choice(m, true);
-    proposal_clear(&proposed);
-    return isolated_propose(m, &proposed);
-}
-
-static struct lease_holder *give_lease(uint64_t ends_at)
-{
-    struct lease_book *book = &m->leader.leases;
-    *book = (struct lease_book){.slots = SLOTS_MAX, .leading = true, .at = 1};
-    MAKE(book->holder, SLOTS_MAX)[C].end_at = ends_at;
-    return book->holder;
-}
-
 static bool accept(uint64_t inflight)
 {
     m->consensus.inflight = inflight;
@@ -121,18 +117,14 @@ static bool accept(uint64_t inflight)
 static void its_lease_ends_first(void **unused)
 {
     (void)unused;
-    CASE(give_lease(1), goes_after(ISOLATION_LOOKS) && accept(5));
-    THEN(!m->leader.leases.holder[A].blocked);
-    CASE(give_lease(1), goes_after(ISOLATION_LOOKS) && !accept(0));
-    CASE(give_lease(2), !goes_after(ISOLATION_LOOKS) && isolated_is_due(m, C));
-    CASE(give_lease(1), !goes_after(1) && !isolated_is_due(m, C));
-    CASE(give_lease(1), set_chain("C/a"), !goes_after(ISOLATION_LOOKS) && !isolated_is_due(m, C));
-    CASE(give_lease(1), report->held_epoch--, !goes_after(ISOLATION_LOOKS));
-    /* Nothing would block its leases while the command is under way. */
-    THEN(report->held_epoch++, m->isolation.relieved = (struct slot_set){0},
-        !isolated_propose(m, &proposed));
-    /* ISOLATE comes first, and here waits for the answer of D. */
-    CASE(give_lease(1), member[C].flags = 0, add_chain("CD"), !goes_after(ISOLATION_LOOKS));
+    CASE(proposes() && accept(5) && !m->leader.leases.holder[A].blocked);
+    CASE(proposes() && !accept(0));
+    CASE(m->leader.leases.holder[C].end_at = 2, !proposes() && isolated_is_due(m, C));
+    THEN(m->leader.survivors[DEPARTURE_RELIEVED].since_ns == 0); /* no earlier answer counts */
+    CASE(look(1), !relief_is_due(m, C));
+    CASE(set_chain("C/a"), !proposes() && !isolated_is_due(m, C));
+    CASE(member[C].flags = 0, set_chain("C/a"), !proposes() && isolated_is_due(m, C));
+    THEN(isolate(C), !relief_is_due(m, C));
 }
 
 /* The leader is the last member here, since it must answer before anybody is struck off. */
@@ -174,7 +166,7 @@ TEST_GROUP(relief)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_copy_that_needs_no_second_one_will_do),
-        cmocka_unit_test(it_is_chosen_only_if_it_cannot_join),
+        cmocka_unit_test(it_is_chosen_only_if_it_is_well_and_cannot_join),
         cmocka_unit_test(the_step_needs_a_sound_report_and_an_answer),
         cmocka_unit_test(the_chain_resumes_from_that_copy_and_remembers_the_isolated_member),
         cmocka_unit_test(its_lease_ends_first),

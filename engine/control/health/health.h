@@ -76,8 +76,12 @@ bool isolated_is_going(const struct membership *m, uint16_t slot);
 
 /* ---- relief.c ---- */
 
-/* The former member that is to replace the chain's only full member (G10), or STATE_NO_SLOT. */
-uint16_t relief_of(const struct membership *m, uint32_t place);
+/* True if this former member may replace the chain's only full member, which is cut off (G10). */
+bool relief_may_come_from(const struct membership *m, uint32_t place, uint16_t slot);
+/* True if some former member may, so that the chain waits for that. */
+bool relief_holds_chain(const struct membership *m, uint32_t place);
+/* True if this member is to be relieved in some chain, is isolated, and has no lease any more. */
+bool relief_is_due(const struct membership *m, uint16_t slot);
 
 /* ---- penalty.c ---- */
 

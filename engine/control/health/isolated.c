@@ -180,19 +180,6 @@ static void block_leases(struct membership *m, const struct proposal *proposal)
         lease_book_block(&m->leader.leases, state_slot(&m->state, id));
 }
 
-static void block_leases_of_relieved(struct membership *m, const struct proposal *proposal)
-{
-    (void)proposal;
-    for (uint16_t i = 0; i < m->state.slots && m->consensus.inflight != 0; i++)
-        if (slot_set_has(&m->isolation.relieved, i))
-            lease_book_block(&m->leader.leases, i);
-}
-
-static bool is_without_lease(const struct membership *m, uint16_t slot)
-{
-    return isolated_is_due(m, slot) && lease_book_ended(&m->leader.leases, slot);
-}
-
 /* Proposes the reason, or the isolation itself once the state has that reason. */
 static bool isolate(struct membership *m, uint16_t slot, struct proposal *out)
 {
@@ -222,21 +209,8 @@ static bool isolate_next(struct membership *m, enum choice_role role, struct pro
             TORC_ASSERT(chosen->replicas == 0); /* so no lease has to end */
             return isolate(m, i, out);
         }
-        if (needs_isolate(m, i) && is_without_lease(m, i))
+        if (needs_isolate(m, i) && isolated_is_due(m, i) && lease_book_ended(&m->leader.leases, i))
             return survivors_answered(m, DEPARTURE_ISOLATED, &i, 1) && isolate(m, i, out);
-    }
-    return false;
-}
-
-/* G10: takes an isolated member out of the chains in which a holder can relieve it. */
-static bool relieve_next(struct membership *m, struct proposal *out)
-{
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        if (slot_set_has(&m->isolation.relieved, i) && state_is_isolated(&m->state.member[i]) &&
-            is_without_lease(m, i) && relief_propose(m, i, out)) {
-            out->accepted = block_leases_of_relieved;
-            return true;
-        }
     }
     return false;
 }
@@ -256,8 +230,7 @@ static bool may_return(const struct membership *m, uint16_t slot)
 bool isolated_propose(struct membership *m, struct proposal *out)
 {
     /* Unfit members go first, so that none of them ends up as the last one of a chain. */
-    if (isolate_next(m, CHOICE_UNFIT, out) || isolate_next(m, CHOICE_CUT_OFF, out) ||
-        relieve_next(m, out))
+    if (isolate_next(m, CHOICE_UNFIT, out) || isolate_next(m, CHOICE_CUT_OFF, out))
         return true;
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (may_return(m, i))

@@ -52,7 +52,8 @@ static unsigned count_usable_others(const struct state *state, uint16_t slot)
 }
 
 /* For F13 and G10: notes the holders that could relieve the chain's only full member, if the chain
- * could then get min_members from the `successors`. They may lag only because of that member. */
+ * could then get min_members from the `successors`. Those that lag count too, since that member may
+ * be the cause. */
 static void note_relief(
     const struct state *state, uint32_t place, unsigned successors, struct lag_standing *standing)
 {

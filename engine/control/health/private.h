@@ -58,8 +58,6 @@ bool isolated_is_under_way(const struct membership *m);
 
 /* Call after each choice. */
 void relief_note_choice(struct membership *m);
-/* Proposes that holders relieve this isolated member, whose lease has ended. True if it did. */
-bool relief_propose(struct membership *m, uint16_t slot, struct proposal *out);
 
 /* ---- penalty.c ---- */
 

@@ -391,10 +391,10 @@ static bool lead_loss_time(struct membership *m, struct proposal *out)
 typedef bool decision(struct membership *m, struct proposal *out);
 static decision *const proposers[] = {lead_era, lead_down, lead_add, address_propose, lead_up,
     lead_claim, lagging_propose, max_lag_propose, files_propose, divide_propose_phase,
-    isolated_propose, clock_vote_propose, sessions_propose, members_max_propose, settings_propose,
-    order_propose_end, chain_reports_propose, holders_propose, leave_propose, rounds_propose,
-    quotas_propose, lead_quota, lead_remove, lead_loss_time, buckets_propose_forget, retire_propose,
-    divide_propose_next};
+    isolated_propose, relief_steps_propose, clock_vote_propose, sessions_propose,
+    members_max_propose, settings_propose, order_propose_end, chain_reports_propose,
+    holders_propose, leave_propose, rounds_propose, quotas_propose, lead_quota, lead_remove,
+    lead_loss_time, buckets_propose_forget, retire_propose, divide_propose_next};
 
 bool leader_submit(struct membership *m, const struct proposal *proposal)
 {

@@ -129,7 +129,7 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
         const struct state_member *member = &state->member[slot];
         const bool is_awaited = state_awaits_former(state, slot);
         const bool is_spare = is_awaited && is_overdue && state_has_enough_members(state, place) &&
-                              relief_of(m, place) == STATE_NO_SLOT;
+                              !relief_holds_chain(m, place);
         if ((report.is_known && (report.suspect & unfit_to_join) != 0) || state_was_lost(member) ||
             is_spare)
             return step_for(COMMAND_STRIKE, slot, 0);

@@ -75,6 +75,11 @@ bool holders_propose(struct membership *m, struct proposal *out);
 /* On every member: notes since when chains await a former member. */
 void holders_follow_state(struct membership *m);
 
+/* ---- relief_steps.c ---- */
+
+/* Proposes that holders relieve the isolated members whose time has come. False: none can yet. */
+bool relief_steps_propose(struct membership *m, struct proposal *out);
+
 /* ---- drains.c ---- */
 
 /*

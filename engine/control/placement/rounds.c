@@ -51,7 +51,7 @@ bool rounds_hold_chain(const struct membership *m, uint32_t place)
 {
     return state_halted(&m->state, place) || state_is_halving(&m->state, place) ||
            digests_hold(m, place) || lagging_holds_chain(m, place) || holders_go_first(m, place) ||
-           moves_to_lagging_member(m, place);
+           relief_holds_chain(m, place) || moves_to_lagging_member(m, place);
 }
 
 /* ---- what plan_next asks about the round's class ---- */
