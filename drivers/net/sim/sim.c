@@ -80,6 +80,11 @@ void net_sim_cut(struct net_sim *net, unsigned from_host, unsigned to_host, bool
     net->cut[from_host] = cut ? net->cut[from_host] | bit : net->cut[from_host] & ~bit;
 }
 
+bool net_sim_is_cut(const struct net_sim *net, unsigned from_host, unsigned to_host)
+{
+    return net->cut[from_host] >> to_host & 1;
+}
+
 void net_sim_heal(struct net_sim *net)
 {
     memset(net->cut, 0, sizeof net->cut);
@@ -230,11 +235,6 @@ static bool sim_loses_train(
     return net->faults.trains > 0 && prng_below(&prng, 65536) < net->faults.trains;
 }
 
-static bool sim_is_cut(const struct net_sim *net, unsigned from_host, unsigned to_host)
-{
-    return net->cut[from_host] >> to_host & 1;
-}
-
 static void sim_count(struct net_sim *net, uint32_t bytes)
 {
     net->counters.sent++;
@@ -248,7 +248,7 @@ bool net_sim_send(struct net_sim *net, uint64_t now_ns, unsigned from_host, unsi
     if (bytes == 0 || bytes > NET_SIM_PACKET_BYTES)
         return false;
     sim_count(net, bytes);
-    bool cut = sim_is_cut(net, from_host, to_host);
+    bool cut = net_sim_is_cut(net, from_host, to_host);
     *lost = cut || sim_loses_train(net, now_ns, from_host, to_host) ||
             sim_chance(net, net->faults.loss);
     net->counters.partitioned += cut;
@@ -271,7 +271,7 @@ bool net_sim_send(struct net_sim *net, uint64_t now_ns, unsigned from_host, unsi
 bool net_sim_post(struct net_sim *net, uint64_t now_ns, unsigned from_host, unsigned to_host,
     struct net_sim_packet *packet)
 {
-    if (!net->fair || sim_is_cut(net, from_host, to_host) ||
+    if (!net->fair || net_sim_is_cut(net, from_host, to_host) ||
         packet->bytes - 1 >= NET_SIM_PACKET_BYTES)
         return false;
     sim_count(net, packet->bytes);

@@ -60,6 +60,7 @@ void net_sim_faults(struct net_sim *net, const struct net_sim_faults *faults);
 
 /* Nothing passes from one host to the other (in that direction) until undone. */
 void net_sim_cut(struct net_sim *net, unsigned from_host, unsigned to_host, bool cut);
+bool net_sim_is_cut(const struct net_sim *net, unsigned from_host, unsigned to_host);
 void net_sim_heal(struct net_sim *net);
 
 /*

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "drivers/net/sim/sim.h"
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/excuses.h"
@@ -177,11 +178,13 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
-/* A member that has crashed or pauses is up until its lease ends, but its clock is not counted. */
+/* A member that has crashed, pauses or is cut off from the leader is up until its lease ends, but
+ * its clock is not counted. */
 static bool is_absent(const struct days *days, const struct state_member *member)
 {
     return member->id != 0 &&
-           (member->state != STATE_UP || !world_control_runs(days->world, member->id));
+           (member->state != STATE_UP || !world_control_runs(days->world, member->id) ||
+               net_sim_is_cut(world_net(days->world), member->id, world_leader(days->world)));
 }
 
 static void note_absence(struct days *days, const struct state *state)
