@@ -126,6 +126,18 @@ static bool are_too_many_drained(const struct state *state)
     return left < state_min_members(state);
 }
 
+/* True if the node is in a chain whose class needs all its replicas for each write. */
+static bool is_in_class_without_spare(const struct state *state, unsigned id)
+{
+    const uint16_t slot = state_slot(state, id);
+    for (uint32_t p = 0; p < state->places && slot != STATE_NO_SLOT; p++) {
+        const struct ring_class *class = state_class_of(state, p);
+        if (class->replicas <= class->min_members && state_position(state, p, slot) >= 0)
+            return true;
+    }
+    return false;
+}
+
 static bool has_read_only_chain(const struct state *state)
 {
     for (uint32_t p = 0; p < state->places; p++)
@@ -332,6 +344,10 @@ void progress_follow(struct progress_check *check)
     const struct state *state = fate_state(check->run->fate);
     if (state->buckets > check->buckets && check->due_ns != NEVER &&
         EXCUSED(bucket_without_nodes, are_too_many_drained(state)))
+        end_due(check);
+    /* A bucket that is created during a fault may need the faulty node. */
+    if (now_ns < check->faults_ns && check->fault.kind == FAULT_OF_DISK &&
+        is_in_class_without_spare(state, check->fault.node))
         end_due(check);
     check->buckets = state->buckets;
     /* A pause repairs nothing, so a chain that it finds read-only after a hiccup stays so. */
