@@ -190,11 +190,13 @@ static bool is_absent(const struct days *days, const struct state_member *member
 static void note_absence(struct days *days, const struct state *state)
 {
     unsigned members = 0, up = 0;
+    if (days->wrong == 0)
+        return;
     for (uint16_t i = 0; i < state->slots; i++) {
         members += state->member[i].id != 0;
         up += state->member[i].id != 0 && !is_absent(days, &state->member[i]);
     }
-    if (days->wrong != 0 && up <= members / 2 + 1 && up < members)
+    if (up <= members / 2 + 1 && up < members)
         days->needed_ns = world_now_ns(days->world) + ROUNDS_NS;
 }
 
