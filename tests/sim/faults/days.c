@@ -154,9 +154,11 @@ static void note_outage(struct days *days, unsigned id, const struct membership 
 bool days_wrong_is_no_minority(const struct days *days, const struct state *state)
 {
     unsigned members = 0;
+    if (days->wrong == 0)
+        return false;
     for (uint16_t i = 0; i < state->slots; i++)
         members += state->member[i].id != 0 && state->member[i].incarnation != 0;
-    return days->wrong != 0 && members < 3;
+    return members < 3;
 }
 
 /* A leader that no sure member has confirmed goes by clocks that may have been set meanwhile. */
