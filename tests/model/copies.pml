@@ -41,6 +41,9 @@
 #ifndef OUSTS
 #define OUSTS 0 /* a late member is taken out even if too few remain */
 #endif
+#ifndef RELIEF
+#define RELIEF 0 /* the last member of a read-only chain may be cut off, and relieved (G10) */
+#endif
 #ifndef FULL_LOG
 #define FULL_LOG 0 /* the joiner of a read-only chain may lack log memory (N8) */
 #endif
@@ -78,6 +81,7 @@
 #define JOIN_AWAITS_COMMIT (SERVES + 2)
 #define READS_UNLEASED (READS + 1)
 #define DOUBT_IS_READ (READS + 2)
+#define RELIEVED_KEEPS_LEASE (READS + 3)
 #define EXPIRY_GOES_ON (VERSIONS + 1)
 #define CUT_UNSYNCED (VERSIONS + 2)
 #define STALE_KEEPS_SUFFIX (VERSIONS + 3)
@@ -349,6 +353,15 @@ inline resume() {
   add_member(n)
 }
 
+/* G10. The chain does not wait for an isolated member, so that one counts as down until it returns. */
+#define may_relieve(n) (RELIEF && length == 1 && read_only && joiner == NONE && \
+    IN(n, REPORTED & ~serving & ~restarted & ~outdated))
+inline relieve() {
+  up = up & ~serving; leased = (BUG == RELIEVED_KEEPS_LEASE -> leased : leased & ~serving);
+  serving = 0; length = 0; present = 0;
+  add_member(n)
+}
+
 #define STALE(n) (BUG == STALE_KEEPS_SUFFIX -> entries[n] : committed[n]) /* B5 */
 #define WORTH(n) (IN(n, up & whole) -> 1 + STALE(n) : 0)
 #define NEWEST(n) (IN(n, up) && \
@@ -515,7 +528,7 @@ inline rename() {
 
 mtype = { Learn, Write, Sync, Receive, Commit, Hear, Join, Agree, Fetch, Install, Confirm, Promote,
     Strike, Resume, Empty, Salvage, Reset, Suspect, Displace, Lag, Crash, Destroy, Notice, Return,
-    Trickle, Accept, Oust, Rest };
+    Trickle, Accept, Oust, Relieve, Rest };
 
 inline step() {
   if
@@ -540,6 +553,7 @@ inline step() {
   :: act == Displace -> erase(n); faults++
   :: act == Lag -> lag()
   :: act == Oust -> oust()
+  :: act == Relieve -> relieve()
   :: act == Crash || act == Destroy -> crash(act == Destroy)
   :: act == Notice -> up = up & ~n
   :: act == Return -> take_up()
@@ -576,6 +590,7 @@ active proctype partition() {
      NODE(may_write, Write) NODE(may_return, Return) NODE(may_reset, Reset)
      SET(may_suspect, Suspect) SET(may_crash, Crash) SET(may_destroy, Destroy)
      NODE(may_displace, Displace) NODE(may_lag, Lag) NODE(may_oust, Oust) NODE(may_trickle, Trickle)
+     NODE(may_relieve, Relieve)
      fi;
      d_step {
        printm(act); printf(" %d", n);
