@@ -33,23 +33,27 @@ static inline uint64_t key_cost_of_live(const struct key_cost *cost, const struc
     return (uint64_t)((unsigned __int128)cost->bytes * (uint64_t)live->number / cost->elements);
 }
 
+#define KEY_ANY_EXCESS UINT64_MAX
+
 struct key_claim {
     _Atomic uint64_t *room; /* bytes that its partition has left; NULL: the key needs no claim */
     struct key_cost cost;
+    uint64_t excess; /* bytes by which it may exceed `room`, since the nodes have the last word */
 };
 
-/* Takes room for the key, which replaces one of `freed` bytes. False: there is too little. A key
- * that shrinks gives nothing back, since other keys may be written before it. */
-static inline bool key_claim_take(const struct key_claim *claim, uint64_t freed)
+/* Takes room for the key, which replaces one of `freed` bytes. If there is too little, it takes
+ * none, and returns how many bytes are lacking. A key that shrinks gives nothing back, since other
+ * keys may be written before it. */
+static inline uint64_t key_claim_take(const struct key_claim *claim, uint64_t freed)
 {
     if (claim->room == NULL || claim->cost.bytes <= freed)
-        return true;
+        return 0;
     const uint64_t needed = claim->cost.bytes - freed;
     uint64_t room = *claim->room;
     while (room >= needed)
         if (atomic_compare_exchange_weak(claim->room, &room, room - needed))
-            return true;
-    return false;
+            return 0;
+    return needed - room;
 }
 
 #endif

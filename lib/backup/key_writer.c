@@ -276,13 +276,14 @@ static void leave_out(struct write_call *call, bool may_exist, uint64_t version)
 }
 
 /* A loan of memory may be slow. The more work a failure would waste, the longer it is awaited. A
- * cache borrows nothing. A new one may still await its memory, but not once a key was left out. */
+ * cache borrows nothing. A new one may still await its memory, but not once room seems to run out.
+ */
 static uint64_t attempts_max(const struct written *written)
 {
-    if (must_not_evict(written) && written->writer->left_out != 0)
+    const struct key_writer *writer = written->writer;
+    if (must_not_evict(written) && (writer->left_out != 0 || writer->expects_full))
         return 1;
-    const uint64_t attempts =
-        FULL_MIN + (may_leave_out(written) ? 0 : written->writer->keys / FULL_KEYS);
+    const uint64_t attempts = FULL_MIN + (may_leave_out(written) ? 0 : writer->keys / FULL_KEYS);
     return attempts < FULL_MAX ? attempts : FULL_MAX;
 }
 
@@ -383,15 +384,26 @@ static void name_key(const struct key_writer *writer, const char *verb, struct t
             writer->dry_run, TORC_NOTICE_CHANGE, "would %s %s", verb, stored_key_text(key, text));
 }
 
+bool key_writer_claim(struct key_writer *writer, const struct key_claim *claim, uint64_t freed)
+{
+    const uint64_t lacking = key_claim_take(claim, freed);
+    writer->expects_full |= lacking != 0;
+    return lacking <= claim->excess;
+}
+
 static void look_ended(struct write_call *call, const struct torc_done *found)
 {
-    const struct written *written = call->written;
+    struct written *written = call->written;
     struct key_writer *writer = written->writer;
     const uint64_t version = found->status == TORC_STATUS_OK ? found->version : 0;
     const uint64_t freed = version != 0 ? key_cost_of_live(&written->claim.cost, found) : 0;
+    /* A stale key is to stay if its successor does not fit. It would be gone by the time that the
+     * nodes refuse a later list. */
+    if (version != 0 && written->condition != KEY_ALWAYS && written->claim.excess != KEY_ANY_EXCESS)
+        written->claim.excess = 0;
     if (!key_condition_holds(written->condition, version, written->version)) {
         keep_key(call);
-    } else if (!key_claim_take(&written->claim, freed)) {
+    } else if (!key_writer_claim(writer, &written->claim, freed)) {
         leave_out(call, version != 0, version);
     } else if (writer->dry_run != NULL) {
         name_key(writer, version != 0 ? "replace" : "create", key_of(written));
@@ -652,6 +664,20 @@ static bool is_ordered(const struct key_writer *writer)
            writer->open->type == TORC_TYPE_STREAM;
 }
 
+static size_t first_list_length(uint8_t type)
+{
+    return type == TORC_TYPE_SORTED ? NAMED_MAX : EDGE_MAX;
+}
+
+bool key_writer_takes_one_step(uint8_t type, const struct key_cost *cost)
+{
+    if (type == TORC_TYPE_STRING)
+        return true;
+    /* An EXPECT and a DELETE precede the elements. The groups of a stream have their own lists. */
+    return type != TORC_TYPE_STREAM && cost->elements <= first_list_length(type) - 2 &&
+           cost->bytes <= LIST_BYTES;
+}
+
 /* Lists that wait for each other are as long as possible. The first one cannot go in parts. */
 static size_t list_length(const struct key_writer *writer)
 {
@@ -659,7 +685,7 @@ static size_t list_length(const struct key_writer *writer)
     if (!is_ordered(writer))
         return NAMED_MAX;
     if (written->lists == 0)
-        return written->type == TORC_TYPE_SORTED ? NAMED_MAX : EDGE_MAX;
+        return first_list_length(written->type);
     return written->actions_max < KEY_WRITER_ELEMENTS ? written->actions_max : KEY_WRITER_ELEMENTS;
 }
 

@@ -60,6 +60,7 @@ struct key_writer {
     char failed_key[STORED_KEY_TEXT_BYTES];
 
     size_t bytes;                                /* in flight */
+    bool expects_full;                           /* a claim has exceeded its room */
     struct write_call *delayed;                  /* calls that were FULL, or have actions left */
     struct written *partial;                     /* collections of which only a part was written */
     struct put_batch *batch[KEY_WRITER_BATCHES]; /* by partition; allocated, or NULL */
@@ -76,6 +77,11 @@ bool key_writer_delete(struct key_writer *writer, uint16_t bucket, struct torc_b
 
 /* Only counts a key of any type as if it were written, and names the first few. */
 bool key_writer_try(struct key_writer *writer, const struct stored_key *key);
+
+/* Takes the room for a key that replaces one of `freed` bytes. False: it is to be left out. */
+bool key_writer_claim(struct key_writer *writer, const struct key_claim *claim, uint64_t freed);
+/* True if such a key of a backup is written at once, so that a refusal leaves no trace of it. */
+bool key_writer_takes_one_step(uint8_t type, const struct key_cost *cost);
 
 /* A collection: begin, its elements in their order, end. Call `end` or `abandon` in any case.
  * `end` reads the expiry and a stream's highest id from `key`, which may be NULL to remove the key

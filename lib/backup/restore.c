@@ -269,7 +269,7 @@ static bool put_all(struct restore *restore, struct backup_reader *reader)
         restore->writer.dry_run = restore->job;
     else if (!raise_all(restore) || !restore_tables_clear(restore->tables))
         return false;
-    restore->caches = restore_caches_survey(&restore->buckets);
+    restore->caches = restore_caches_survey(&restore->buckets, &restore->writer);
     if (restore->caches == NULL)
         return false;
     *keys = (struct restore_keys){.reader = reader,

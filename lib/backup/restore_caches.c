@@ -19,6 +19,7 @@ struct cache {
     bool had_keys;
     _Atomic uint32_t next; /* in a dry run: the partition for a key whose bucket does not exist */
     _Atomic uint64_t room[TORC_PARTITIONS_MAX];
+    uint64_t doubt[TORC_PARTITIONS_MAX]; /* bytes that may be free beyond `room` */
 };
 
 struct restore_caches {
@@ -27,6 +28,7 @@ struct restore_caches {
     struct cache *of_bucket[RING_BUCKETS_MAX]; /* of the file; NULL: all its keys are written */
     uint64_t watch_ns;                         /* when to ask again; UINT64_MAX: never */
     bool is_fine;
+    bool nodes_decide; /* they get the writes, and refuse those that do not fit */
     struct restore_usage usage;
 };
 
@@ -79,11 +81,19 @@ static void open_accounts(struct restore_caches *caches, struct cache *cache)
     if (used != 0 && unlisted.count > 1) {
         const uint64_t largest = restore_usage_read_largest(usage, caches->buckets, cache->group);
         used = largest < used ? largest : used;
+        /* The lists are older than the sum, and may miss a partition whose head has changed. */
+        const bool lists_agree = unlisted.used / unlisted.count <= usage->unlisted_max;
+        if (lists_agree && usage->unlisted_max < used)
+            used = usage->unlisted_max;
     }
-    cache->partitions = usage->class[cache->group].partitions;
+    const struct ring_class *class = &usage->class[cache->group];
+    cache->partitions = class->partitions;
     cache->had_keys = usage->group[cache->group].keys != 0;
-    for (uint32_t p = 0; p < TORC_PARTITIONS_MAX; p++)
-        cache->room[p] = ROOM_UNKNOWN;
+    for (uint32_t p = 0; p < TORC_PARTITIONS_MAX; p++) {
+        cache->room[p] = cache->doubt[p] = ROOM_UNKNOWN;
+        if (p < class->partitions)
+            cache->doubt[p] = usage->partition[class->first + p].quota != 0 ? 0 : used;
+    }
     lower_all(usage, cache,
         unlisted.count != 0 ? restore_rest(unlisted.quota / unlisted.count, used) : 0);
 }
@@ -155,7 +165,8 @@ static bool read_fresh_usage(struct restore_caches *caches)
     return true;
 }
 
-struct restore_caches *restore_caches_survey(const struct restore_buckets *buckets)
+struct restore_caches *restore_caches_survey(
+    const struct restore_buckets *buckets, const struct key_writer *writer)
 {
     struct restore_caches *caches = calloc(1, sizeof *caches);
     bool has_any = false;
@@ -164,6 +175,7 @@ struct restore_caches *restore_caches_survey(const struct restore_buckets *bucke
     caches->buckets = buckets;
     caches->watch_ns = UINT64_MAX;
     caches->is_fine = client_ring_table(buckets->client)->level >= LEVEL_0_3;
+    caches->nodes_decide = writer->evicts_nothing && writer->dry_run == NULL;
     for (uint32_t i = 0; i < buckets->file->buckets && !restore_is_forced(buckets->job); i++) {
         const uint32_t group = buckets->is_chosen[i] ? cache_group_of(buckets, i) : UINT32_MAX;
         if (group == UINT32_MAX)
@@ -180,7 +192,7 @@ struct restore_caches *restore_caches_survey(const struct restore_buckets *bucke
     if (!has_any)
         return caches;
     if (!read_fresh_usage(caches)) {
-        if (!restore_caches_refuse(buckets))
+        if (!writer->evicts_nothing)
             BACKUP_WARN(
                 buckets->job, "it is not known how full the caches are, so they may evict keys");
         for (uint32_t i = 0; i < buckets->file->buckets; i++)
@@ -226,6 +238,12 @@ bool restore_caches_claim(struct restore_caches *caches, struct torc_client *cli
     claim->room = &cache->room[(uint16_t)partition];
     if (cache->had_keys && *claim->room == ROOM_UNKNOWN) /* it was split off a moment ago */
         claim->room = &no_room;
+    if (!caches->nodes_decide)
+        claim->excess = 0;
+    else if (key_writer_takes_one_step(key->type, &claim->cost))
+        claim->excess = KEY_ANY_EXCESS;
+    else /* its new pages may also be fuller than the old ones */
+        claim->excess = cache->doubt[(uint16_t)partition] + 2 * (claim->cost.bytes / LOOSE_SHARE);
     return true;
 }
 

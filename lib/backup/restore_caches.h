@@ -7,21 +7,24 @@
  * Programs may fill the cache meanwhile. The restore keeps asking the nodes, and lowers each
  * account to what is really free.
  *
- * These accounts are estimates, and need the nodes' figures. From level 7 on, the partition itself
- * has the last word: it refuses a write instead of evicting for it (engine/wire/no_eviction.h). The
- * accounts then serve dry runs, and keep the restore from beginning a collection that cannot fit.
+ * These accounts are cautious estimates, and need the nodes' figures. From level 7 on, the
+ * partition itself refuses a write instead of evicting for it (engine/wire/no_eviction.h). Except
+ * in a dry run, the accounts then hold back only collections that take several batches: one that
+ * cannot fit even at best, since programs would evict keys while its first part fills the
+ * partition, and one that may not fit and would replace a stale key that is otherwise to stay.
  */
 #ifndef BACKUP_RESTORE_CACHES_H
 #define BACKUP_RESTORE_CACHES_H
 
-#include "lib/backup/key_cost.h"
+#include "lib/backup/key_writer.h"
 #include "lib/backup/restore.h"
 
 /* True if the restore asks caches to refuse the writes that they would evict keys for. */
 bool restore_caches_refuse(const struct restore_buckets *buckets);
 
-/* Call once the buckets exist. NULL: the job has failed. */
-struct restore_caches *restore_caches_survey(const struct restore_buckets *buckets);
+/* Call once the buckets exist and the writer is set up. NULL: the job has failed. */
+struct restore_caches *restore_caches_survey(
+    const struct restore_buckets *buckets, const struct key_writer *writer);
 void restore_caches_destroy(struct restore_caches *caches);
 
 /* Call often, from the thread that has buckets->client. */

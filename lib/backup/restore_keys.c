@@ -190,7 +190,7 @@ static bool settle_claim(struct share *share, uint32_t index)
     if (writer->condition != KEY_ALWAYS ||
         (replaces && restore_caches_are_tight(keys->caches, index)))
         return true;
-    if (!key_claim_take(&writer->claim, 0))
+    if (!key_writer_claim(writer, &writer->claim, 0))
         return replaces;
     writer->claim.room = NULL;
     return true;

@@ -35,12 +35,31 @@ bool restore_usage_read_groups(struct restore_usage *usage, const struct restore
     return ask_groups(usage, buckets->client, timeout_ns);
 }
 
+/* Returns the bytes that no partition exceeds that is missing in a node's rows. Each worker lists
+ * its largest ones by falling size, so only a full list omits any, and none above its last. Where
+ * two lists look like one, the result is only higher. */
+static uint64_t unlisted_max_of(const struct wire_top *top, int rows)
+{
+    uint64_t most = 0;
+    uint32_t falling = 0; /* rows of sizes, up to this one */
+    for (int k = 0; k < rows; k++) {
+        if (top[k].kind != WIRE_TOP_SIZE)
+            falling = 0;
+        else if (falling != 0 && top[k].usage.bytes > top[k - 1].usage.bytes)
+            falling = 1;
+        else if (++falling == WIRE_TOP_ROWS && top[k].usage.bytes > most)
+            most = top[k].usage.bytes;
+    }
+    return most;
+}
+
 void restore_usage_read_partitions(
     struct restore_usage *usage, const struct restore_buckets *buckets)
 {
     struct torc_client *client = buckets->client;
     memset(usage->class, 0, sizeof usage->class);
     memset(usage->partition, 0, sizeof usage->partition);
+    usage->unlisted_max = 0;
     for (uint32_t i = 0; i < client_ring_table(client)->classes; i++)
         usage->class[i] = client_ring_table(client)->class[i];
     for (uint16_t i = 0; i < client_ring_table(client)->members; i++) {
@@ -49,7 +68,10 @@ void restore_usage_read_partitions(
             continue;
         const int bytes = client_top(client, member.id, buckets->job->options.timeout_ns,
             (char *)usage->top, sizeof usage->top);
-        for (int k = 0; k < bytes / (int)sizeof *usage->top; k++) {
+        const int rows = bytes / (int)sizeof *usage->top;
+        const uint64_t most = rows > 0 ? unlisted_max_of(usage->top, rows) : UINT64_MAX;
+        usage->unlisted_max = most > usage->unlisted_max ? most : usage->unlisted_max;
+        for (int k = 0; k < rows; k++) {
             const struct wire_top *row = &usage->top[k];
             if (row->kind == WIRE_TOP_SIZE && row->class < RING_CLASSES_MAX &&
                 row->partition < usage->class[row->class].partitions)

@@ -24,6 +24,7 @@ struct restore_usage {
     struct torc_group_usage group[RING_CLASSES_MAX];
     struct ring_class class[RING_CLASSES_MAX];         /* as they were for `partition` */
     struct partition_usage partition[RING_PLACES_MAX]; /* from each class's `first` on */
+    uint64_t unlisted_max; /* bytes that no unlisted partition exceeds; UINT64_MAX: not known */
 
     /* Private. */
     bool is_waiting, has_answer;
@@ -35,7 +36,7 @@ struct restore_usage {
 
 /* Sets `group`. False: a node has refused or is silent, and the earlier figures stay. */
 bool restore_usage_read_groups(struct restore_usage *usage, const struct restore_buckets *buckets);
-/* Sets `class` and `partition`. */
+/* Sets `class`, `partition` and `unlisted_max`. */
 void restore_usage_read_partitions(
     struct restore_usage *usage, const struct restore_buckets *buckets);
 /* Returns the bytes that the fullest partition of a group uses; UINT64_MAX: that is not known. */

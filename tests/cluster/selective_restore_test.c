@@ -743,6 +743,123 @@ static void a_cache_with_many_partitions_keeps_its_keys(void **state)
     assert_int_equal(report.left_out, saved - pages - report.keys);
 }
 
+/* Returns a key of that partition of `bucket`. It is valid until the next call. */
+static const char *key_in(unsigned wanted, const char *prefix)
+{
+    static char key[32];
+    uint32_t partition = UINT32_MAX;
+    for (unsigned i = 0; (uint16_t)partition != wanted; i++) {
+        const int bytes = snprintf(key, sizeof key, "%s%u", prefix, i);
+        assert_int_equal(client_locate(client, bucket, key, (size_t)bytes, NULL, &partition), 0);
+    }
+    return key;
+}
+
+/* Of a cache with 24 partitions of 100 kB, fills the first few to 90 %, and the others to 30 %. */
+static void fill_unevenly(unsigned full)
+{
+    for (unsigned p = 0; p < 24; p++)
+        put(key_in(p, "live:"), p < full ? 90000 : 30000);
+    world_run(world, 1200 * MS);
+}
+
+static void assert_nothing_is_evicted(void)
+{
+    for (unsigned p = 0; p < 24; p++)
+        assert_int_not_equal(length(key_in(p, "live:")), 0);
+}
+
+/* The four partitions that the worker does not list are no fuller than the last that it lists. */
+static void one_full_partition_keeps_no_key_out_of_the_others(void **state)
+{
+    (void)state;
+    create_cache(24, 2400000);
+    for (unsigned p = 0; p < 24; p++)
+        put(key_in(p, "report:"), 60000);
+    back_up();
+    for (unsigned p = 0; p < 24; p++)
+        MUST(key_in(p, "report:"), TORC_DO_DELETE);
+    fill_unevenly(1);
+    RESTORE(.flags = TORC_RESTORE_MISSING | TORC_RESTORE_DRY_RUN);
+    assert_true(report.keys == 23 && report.left_out == 1);
+    const uint64_t begun_ns = world_now_ns(world);
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    assert_true(world_now_ns(world) - begun_ns < 4000 * MS); /* an expected FULL is not repeated */
+    assert_true(report.keys == 23 && report.left_out == 1);
+    for (unsigned p = 0; p < 24; p++)
+        assert_int_equal(length(key_in(p, "report:")), p != 0 ? 60000 : 0);
+    assert_nothing_is_evicted();
+}
+
+static void fill_map_with_values(const char *key, unsigned elements, size_t bytes)
+{
+    static const char value[1000];
+    for (unsigned i = 0; i < elements; i++)
+        MUST(key, TORC_DO_SET, .type = TORC_TYPE_MAP, .name = {&i, sizeof i},
+            .value = {value, bytes});
+}
+
+/* With 21 full partitions, the figures do not tell which of the four unlisted ones have room. Each
+ * partition lacks a string, a map of one batch, or a map of several. Returns how many come back. */
+static uint64_t restore_beside_full_partitions(struct torc_backup_options options)
+{
+    static const unsigned elements[] = {0, 40, 400};
+    create_cache(24, 2400000);
+    for (unsigned p = 0; p < 24; p++) {
+        if (p % 3 == 0)
+            put(key_in(p, "report:"), 40000);
+        else
+            fill_map_with_values(key_in(p, "report:"), elements[p % 3], 40000 / elements[p % 3]);
+    }
+    back_up();
+    for (unsigned p = 0; p < 24; p++)
+        MUST(key_in(p, "report:"), TORC_DO_DELETE);
+    world_run(world, 500 * MS);
+    fill_unevenly(21);
+    assert_string_equal(restore(options), "");
+    assert_int_equal(report.keys + report.left_out, 24);
+    for (unsigned p = 0; p < 24; p++) {
+        const int64_t whole = p % 3 == 0 ? 40000 : elements[p % 3];
+        assert_int_equal(length(key_in(p, "report:")), p >= 21 && report.keys != 0 ? whole : 0);
+    }
+    assert_nothing_is_evicted();
+    return report.keys;
+}
+
+static void the_nodes_decide_where_the_figures_do_not_tell(void **state)
+{
+    (void)state;
+    const struct torc_backup_options missing = {.flags = TORC_RESTORE_MISSING};
+    assert_int_equal(restore_beside_full_partitions(missing), 3);
+}
+
+static void the_nodes_also_decide_with_overwrite(void **state)
+{
+    (void)state;
+    const struct torc_backup_options overwrite = {.overwrite = true};
+    assert_int_equal(restore_beside_full_partitions(overwrite), 3);
+}
+
+static void at_level_6_a_partition_that_may_be_full_gets_no_key(void **state)
+{
+    (void)state;
+    const struct torc_backup_options missing = {.flags = TORC_RESTORE_MISSING};
+    assert_int_equal(restore_beside_full_partitions(missing), 0);
+}
+
+/* The estimate adds an eighth to a large collection, since its new pages may be less full. */
+static void a_collection_that_nearly_fills_its_cache_returns(void **state)
+{
+    (void)state;
+    create_cache(1, 1000000);
+    put("live", 1);
+    fill_map_with_values("map", 880, 1000);
+    back_up();
+    MUST("map", TORC_DO_DELETE);
+    RESTORE(.flags = TORC_RESTORE_MISSING);
+    assert_true(report.left_out == 0 && length("map") == 880 && length("live") == 1);
+}
+
 static void a_value_that_was_to_be_replaced_does_not_stay(void **state)
 {
     (void)state;
@@ -1125,6 +1242,37 @@ static void a_stale_collection_stays_until_its_successor_is_begun(void **state)
     assert_int_equal(count_present("live:", 50), 50);
 }
 
+/* The estimate sees no room for the successors, but may be wrong by more than they need. */
+static void a_stale_collection_is_not_risked_for_a_doubtful_successor(void **state)
+{
+    (void)state;
+    static const char value[40];
+    static _Atomic uint64_t no_room;
+    static const struct {
+        unsigned elements;
+        uint64_t excess;
+        int64_t remain;
+    } cases[] = {{2000, 1000000, 5}, {20, KEY_ANY_EXCESS, 20}};
+    create_cache(1, 100000);
+    fill_map("map", 5);
+    put_many("live:", 0, 50, 1000);
+    const struct stored_key newer = {
+        .bucket = bucket, .key = TORC_TEXT("map"), .type = TORC_TYPE_MAP, .version = UINT32_MAX};
+    for (size_t c = 0; c < 2; c++) {
+        struct key_writer *writer = new_sparing_writer(KEY_IF_OLDER);
+        writer->claim = (struct key_claim){.room = &no_room,
+            .cost = {.bytes = cases[c].elements * sizeof value, .elements = cases[c].elements},
+            .excess = cases[c].excess};
+        assert_true(key_writer_begin(writer, &newer));
+        for (unsigned i = 0; i < cases[c].elements; i++)
+            assert_true(key_writer_add(
+                writer, &(struct torc_element){{&i, sizeof i}, {value, sizeof value}}));
+        assert_true(key_writer_end(writer, &newer) && key_writer_settle(writer));
+        assert_int_equal(length("map"), cases[c].remain);
+        free(writer);
+    }
+}
+
 static bool stop_evicting(void *is_done, uint64_t done, uint64_t all, uint64_t keys)
 {
     (void)all;
@@ -1177,6 +1325,14 @@ TEST_GROUP(selective_restore)
         TEST(a_repeated_or_forced_restore_is_not_refused),
         TEST(a_full_cache_fails_no_restore),
         TEST(a_cache_with_many_partitions_keeps_its_keys),
+        TEST(one_full_partition_keeps_no_key_out_of_the_others),
+        {"at_level_6_one_full_partition_keeps_no_key_out_of_the_others",
+            one_full_partition_keeps_no_key_out_of_the_others, begin_at_level_6, end, NULL},
+        TEST(the_nodes_decide_where_the_figures_do_not_tell),
+        TEST(the_nodes_also_decide_with_overwrite),
+        cmocka_unit_test_setup_teardown(
+            at_level_6_a_partition_that_may_be_full_gets_no_key, begin_at_level_6, end),
+        TEST(a_collection_that_nearly_fills_its_cache_returns),
         TEST(a_value_that_was_to_be_replaced_does_not_stay),
         TEST(a_key_that_exceeds_its_cache_is_left_out),
         TEST(a_cache_that_fills_before_the_writes_keeps_its_keys),
@@ -1195,6 +1351,7 @@ TEST_GROUP(selective_restore)
         TEST(a_cache_that_cannot_be_created_fails_no_restore),
         TEST(a_stale_key_stays_if_its_successor_is_left_out),
         TEST(a_stale_collection_stays_until_its_successor_is_begun),
+        TEST(a_stale_collection_is_not_risked_for_a_doubtful_successor),
         TEST(a_cache_that_becomes_a_store_has_no_key_left_out),
     };
     return GROUP_RUN(tests);
