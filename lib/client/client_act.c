@@ -89,6 +89,11 @@ int client_act_shared(struct torc_client *client, const struct torc_list *list,
     return submit(client, &call);
 }
 
+struct wire_key client_shared_anchor(const struct torc_client *client)
+{
+    return client->acts.anchor;
+}
+
 int client_act_without_eviction(struct torc_client *client, const struct torc_list *list,
     torc_acted_callback callback, void *context)
 {

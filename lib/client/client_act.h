@@ -42,6 +42,9 @@ int client_act_or_yield(struct torc_client *client, const struct torc_list *list
 int client_act_shared(struct torc_client *client, const struct torc_list *list,
     torc_acted_callback callback, void *context);
 
+/* In the callback of such a list that is DONE: the key whose partition has stored its outcome. */
+struct wire_key client_shared_anchor(const struct torc_client *client);
+
 /* As client_core_prolong_results. It does not wait, and may be called in a callback. */
 void client_prolong_results(struct torc_client *client, uint64_t ns);
 

@@ -33,6 +33,13 @@ int client_act_shared(struct torc_client *client, const struct torc_list *list,
     return torc_client_act(client, list, callback, context);
 }
 
+/* Played lists have no commit record, so WAIT counts all partitions of bucket 0. */
+struct wire_key client_shared_anchor(const struct torc_client *client)
+{
+    (void)client;
+    return (struct wire_key){0};
+}
+
 int client_list_bind(struct torc_client *client, struct client_list_call *call)
 {
     (void)client;

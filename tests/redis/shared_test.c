@@ -72,6 +72,18 @@ static unsigned head_of(const char *key)
     return ring->member[ring_chain(ring, partition)->member].id;
 }
 
+/* True if the key has a replica on that node, or has lost one. */
+static bool uses_node(const char *key, unsigned node)
+{
+    const struct ring *ring = world_ring(sim.world);
+    const uint32_t partition =
+        client_store_place(sim.proxy->own.client, 0, (struct torc_bytes){key, strlen(key)});
+    for (uint32_t i = 0; i < ring->chain_length[partition]; i++)
+        if (ring->member[ring_chain(ring, partition)[i].member].id == node)
+            return true;
+    return ring->chain_length[partition] < ring->class[0].replicas;
+}
+
 static void say(struct connection *connection, const char *text)
 {
     for (size_t left = strlen(text), space; left != 0; left -= space, text += space) {
@@ -91,7 +103,7 @@ static void send_pipeline(struct client *client)
     for (unsigned i = client->first != NULL; i < (client->reads ? 1 : DEPTH); i++) {
         do
             sprintf(key, "key:%u", (unsigned)world_random(sim.world, client->keys));
-        while (client->avoids_node != 0 && head_of(key) == client->avoids_node);
+        while (client->avoids_node != 0 && uses_node(key, client->avoids_node));
         end +=
             client->reads ? sprintf(end, "GET %s\n", key) : sprintf(end, "SET %s %064d\n", key, 0);
     }
@@ -301,6 +313,17 @@ static int start_without_copies(void **state)
     (void)state;
     config.replicas = config.class.min_members = 1;
     config.max_lag_ns = 0;
+    create(config);
+    return 0;
+}
+
+/* A node that stops leaves two thirds of the partitions with one replica, and writes go on. */
+static int start_with_two_replicas(void **state)
+{
+    struct world_config config = world_shipped();
+    (void)state;
+    config.replicas = 2;
+    config.class.min_members = 1;
     create(config);
     return 0;
 }
@@ -913,22 +936,93 @@ static void nothing_is_shared_below_level_7(void **state)
     assert_false(begins_to_share());
 }
 
-/* Another client's key may be the anchor, so WAIT must count more than the connection's own keys.
- */
+/* ---- WAIT ---- */
+
+/* Returns the answer to WAIT on the client's connection, which must be idle. */
+static int replicas_of(const struct client *client)
+{
+    struct connection *connection = client->connection;
+    wake();
+    say(connection, "WAIT 2 0\n");
+    assert_true(world_run_until(sim.world, has_reply, connection, TIMEOUT_NS));
+    assert_true(connection->out.used == 4 && connection->out.bytes[0] == ':');
+    const int replicas = connection->out.bytes[1] - '0';
+    connection_taken(connection, connection->out.used);
+    return replicas;
+}
+
+/* Each client sends one pipeline, which is all that its next WAIT counts. They share one batch. */
+static void share_one_batch(void)
+{
+    const struct client_acts *acts = &sim.proxy->own.client->acts;
+    const uint64_t batches = acts->counters.lists;
+    for (struct client *i = sim.client; i != sim.client + sim.clients; i++)
+        i->connection->written = (struct written){0};
+    memset(&sim.proxy->hot_keys, 0, sizeof sim.proxy->hot_keys);
+    sim.proxy->own.client->acts.hot_place = 0;
+    begin(false);
+    await_replies();
+    assert_int_equal(acts->counters.lists, batches + 1);
+}
+
+/* Adds a client whose first key has a replica on that node, and others that have no key there. */
+static const struct client *add_one_that_uses(unsigned node)
+{
+    static char command[32];
+    char key[16];
+    unsigned number = 0;
+    do
+        sprintf(key, "first:%u", number++);
+    while (!uses_node(key, node));
+    sprintf(command, "SET %s x\n", key);
+    add_clients(0, 1 + OTHERS, KEYS)->first = command;
+    for (struct client *i = sim.client; i != sim.client + sim.clients; i++)
+        i->avoids_node = node;
+    return sim.client + 1;
+}
+
+static void lose_node(unsigned node)
+{
+    world_kill(sim.world, node);
+    world_run(sim.world, 1000 * MS);
+    client_want_ring(sim.proxy->own.client);
+    wake();
+    world_run(sim.world, 10 * MS);
+}
+
+/* The first client's key is the anchor key, so all writes of the batch depend on its partition. */
 static void wait_counts_the_partition_that_decided_a_shared_batch(void **state)
 {
     (void)state;
-    static_assert(DEPTH < WRITTEN_MAX, "a pipeline by itself is recorded key by key");
-    struct client *first = add_clients(0, CLIENTS, KEYS);
-    run(50 * MS, 20 * MS);
-    for (uint32_t i = 0; i < CLIENTS; i++)
-        first[i].connection->written.is_confirmed = true;
-    begin(false);
-    await_replies();
-    uint32_t count_all = 0;
-    for (uint32_t i = 0; i < CLIENTS; i++)
-        count_all += first[i].connection->written.classes != 0;
-    assert_in_range(count_all, CLIENTS / 2, CLIENTS);
+    const unsigned node = world_leader(sim.world) % 3 + 1;
+    const struct client *others = add_one_that_uses(node);
+    run(0, 50 * MS);
+    share_one_batch();
+    lose_node(node);
+    for (const struct client *i = others; i != others + OTHERS; i++)
+        assert_int_equal(replicas_of(i), 0);
+}
+
+static void a_short_chain_of_another_client_does_not_lower_wait(void **state)
+{
+    (void)state;
+    const unsigned node = world_leader(sim.world) % 3 + 1;
+    const struct client *others = add_one_that_uses(node);
+    lose_node(node);
+    run(0, 50 * MS);
+    share_one_batch();
+    assert_int_equal(replicas_of(sim.client), 0);
+    for (const struct client *i = others; i != others + OTHERS; i++)
+        assert_int_equal(replicas_of(i), 1);
+}
+
+static void a_database_with_fewer_replicas_does_not_lower_wait(void **state)
+{
+    (void)state;
+    const struct client *second = add_two_databases(RING_EVICTION_NONE, 2, 4000);
+    share_one_batch();
+    for (const struct client *i = sim.client; i != sim.client + sim.clients; i++)
+        assert_int_equal(replicas_of(i), i < second ? 2 : 1);
 }
 
 /* ---- P23 ---- */
@@ -999,7 +1093,11 @@ int main(void)
         TEST(a_reader_of_hot_keys_is_not_starved),
         TEST(the_p99_of_reads_of_20000_busy_keys_meets_no_lock),
         TEST(writes_to_50000_keys_still_share_their_syncs),
-        TEST(wait_counts_the_partition_that_decided_a_shared_batch),
+        cmocka_unit_test_setup_teardown(
+            wait_counts_the_partition_that_decided_a_shared_batch, start_with_two_replicas, finish),
+        cmocka_unit_test_setup_teardown(
+            a_short_chain_of_another_client_does_not_lower_wait, start_with_two_replicas, finish),
+        ROOMY(a_database_with_fewer_replicas_does_not_lower_wait),
         TEST(two_proxies_on_hot_keys_both_go_on),
         TEST(two_proxies_on_many_keys_both_go_on),
         cmocka_unit_test_setup_teardown(

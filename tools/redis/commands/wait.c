@@ -11,7 +11,8 @@
 #define RING_PATIENCE_MS 1000 /* how long a WAIT that does not block waits for a newer ring */
 _Static_assert(RING_CLASSES_MAX <= 64, "a bit for each");
 
-uint64_t wait_class_bit(const struct torc_client *client, uint16_t bucket)
+/* Returns the bit of a bucket's class, or 0 if there is no such bucket. */
+static uint64_t class_bit(const struct torc_client *client, uint16_t bucket)
 {
     const struct ring_class *class = client_bucket_class(client, bucket);
     return class != NULL ? UINT64_C(1) << class->number : 0;
@@ -25,20 +26,23 @@ static struct written *record_of(struct connection *connection)
     return written;
 }
 
-void wait_note_classes(struct connection *connection, uint64_t classes)
-{
-    record_of(connection)->classes |= classes;
-}
-
 void wait_note_write(struct connection *connection, uint16_t bucket, struct torc_bytes key)
 {
     struct written *written = record_of(connection);
     const struct torc_client *client = connection->login->client;
-    if (written->count == WRITTEN_MAX || key.bytes == 0)
-        written->classes |= wait_class_bit(client, bucket);
+    if (written->count == WRITTEN_MAX + written->anchors || key.bytes == 0)
+        written->classes |= class_bit(client, bucket);
     else if (client_locate(client, bucket, key.data, key.bytes, NULL,
                  &written->partition[written->count]) == 0)
         written->count++;
+}
+
+/* An anchor key gets a further entry, so that it takes none from the connection's own writes. */
+void wait_note_anchor(struct connection *connection, uint16_t bucket, struct torc_bytes key)
+{
+    struct written *written = record_of(connection);
+    written->anchors += written->anchors < WRITTEN_MAX;
+    wait_note_write(connection, bucket, key);
 }
 
 /* ---- counting ---- */
@@ -76,7 +80,7 @@ static struct copies count_copies(const struct connection *connection)
         return (struct copies){0};
     const uint64_t classes = written->count != 0 || written->classes != 0
                                  ? written->classes
-                                 : wait_class_bit(client, connection_bucket(connection).id);
+                                 : class_bit(client, connection_bucket(connection).id);
     for (uint32_t i = 0; i < written->count; i++)
         count_partition(
             ring, written->partition[i] >> 16, written->partition[i] & UINT16_MAX, &copies);

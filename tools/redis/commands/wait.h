@@ -19,8 +19,9 @@ struct connection;
 /* Where a connection has written since a WAIT last found all replicas. Later writes than the first
  * few stand for all partitions of their bucket, so a client that never sends WAIT pays little. */
 struct written {
-    uint32_t partition[WRITTEN_MAX]; /* as torc_client_locate numbers them */
+    uint32_t partition[2 * WRITTEN_MAX]; /* as torc_client_locate numbers them */
     uint32_t count;
+    uint32_t anchors;    /* shared batches, each of which may add an entry beyond WRITTEN_MAX */
     bool is_confirmed;   /* WAIT has found all replicas: the next write begins a new record */
     bool has_unknown;    /* a write has ended as UNKNOWN since the last WAIT */
     uint64_t classes;    /* a bit for each class of the ring whose partitions all count */
@@ -30,11 +31,8 @@ struct written {
 /* Call after a write was acknowledged. An empty key stands for any key of the bucket. */
 void wait_note_write(struct connection *connection, uint16_t bucket, struct torc_bytes key);
 
-/* Call after writes were acknowledged that depend on any partition of these classes. */
-void wait_note_classes(struct connection *connection, uint64_t classes);
-
-/* Returns the bit of a bucket's class, or 0 if there is no such bucket. */
-uint64_t wait_class_bit(const struct torc_client *client, uint16_t bucket);
+/* Call after a shared batch was acknowledged, with the key whose partition stores its outcome. */
+void wait_note_anchor(struct connection *connection, uint16_t bucket, struct torc_bytes key);
 
 /* Call before a WAIT begins or is queued. True: it blocks, and the connection is resumed later. */
 bool wait_delays(struct command *command);

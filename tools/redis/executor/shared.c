@@ -54,7 +54,6 @@ struct shared_batch {
     struct proxy *proxy;
     struct login *login;
     uint64_t sent_ns;
-    uint64_t classes; /* of its keys, as wait_class_bit gives them */
     uint32_t members;
     struct task *member[]; /* in the order of their actions */
 };
@@ -363,13 +362,14 @@ static bool awaits_outcome(const struct shared_batch *batch, const struct torc_a
 }
 
 /* Until the locks have ended, each member's writes depend on the commit record, which may be in the
- * partition of any member's key. So WAIT has to count all partitions of the batch's buckets. */
+ * partition of another member's key. So WAIT has to count that partition too. */
 static void note_for_wait(const struct shared_batch *batch)
 {
+    const struct wire_key anchor = client_shared_anchor(batch->login->client);
     for (uint32_t i = 0; i < batch->members; i++) {
         const struct task *task = batch->member[i];
         if (task->unsettled.command == NULL)
-            wait_note_classes(task->command->connection, batch->classes);
+            wait_note_anchor(task->command->connection, anchor.bucket, anchor.key);
     }
 }
 
@@ -447,9 +447,6 @@ static uint32_t fill(
         if (actions != 0 && (actions + task->count > allowed || bytes > BYTES_MAX))
             break;
         memcpy(action + actions, task->action, task->count * sizeof *action);
-        for (uint32_t i = 0; i < task->count; i++)
-            if (i == 0 || task->action[i].bucket != task->action[i - 1].bucket)
-                batch->classes |= wait_class_bit(batch->login->client, task->action[i].bucket);
         actions += task->count;
         batch->member[batch->members++] = take_first(sharing);
     }
