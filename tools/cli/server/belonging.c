@@ -6,13 +6,20 @@
  * From level 7 on, the file has the key `defaults`. Below it, the node must be able to go back to a
  * release that refuses that key, so the file has to spell out what the key stands for. It always
  * has `form: never`, since scripts that rebuild a lost site from saved files replace that line.
+ *
+ * `detect` writes `form: never` too, but for a node that has never had a cluster, so `listen` may
+ * take that back. A comment, the mark, tells this case from a member whose volume is not mounted.
+ * Each command that gives the node a cluster removes the mark.
  */
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/config/config_record.h"
 #include "engine/wire/level.h"
 #include "tools/cli/server/server.h"
+
+#define MARK "# torc server detect: form: never is provisional."
 
 /* False if the edited file is not valid. node_file_check says why. */
 static bool parse(const struct server *server, struct host_config *config)
@@ -73,6 +80,36 @@ void belonging_forbid_forming(struct server *server, uint32_t level)
 {
     switch_defaults(server, level >= LEVEL_0_7);
     yaml_text_set(&server->file, "cluster.form", "never");
+    yaml_text_remove_comment(&server->file, MARK);
+}
+
+void belonging_allow_forming(struct server *server)
+{
+    yaml_text_set(&server->file, "cluster.form", "auto");
+    yaml_text_remove_comment(&server->file, MARK);
+}
+
+/* Earlier releases leave the mark in a file when they give its node a cluster. But they refuse the
+ * key `defaults`, so they have never used a file like this. */
+static bool is_as_packaged(const struct host_config *file)
+{
+    return file->members == 1 && file->member[0].address.ip == INADDR_LOOPBACK &&
+           file->defaults != HOST_DEFAULTS_BARE && file->record.line == 0;
+}
+
+void belonging_forbid_provisionally(struct server *server)
+{
+    if (server->before.cluster.never_forms != 0)
+        return;
+    yaml_text_set(&server->file, "cluster.form", "never");
+    yaml_text_remove_comment(&server->file, MARK);
+    if (is_as_packaged(&server->before))
+        yaml_text_set_line(&server->file, 0, MARK " Delete this line if you set form yourself");
+}
+
+bool belonging_is_provisional(const struct server *server)
+{
+    return is_as_packaged(&server->before) && strstr(server->file.text, MARK) != NULL;
 }
 
 void belonging_record(struct server *server, uint32_t generation, uint64_t epoch)

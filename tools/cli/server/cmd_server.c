@@ -154,7 +154,8 @@ static const struct cli_subcommand subcommands[] = {
         "the first member"},
     {"detect", "", "", run, DETECT,
         "keeps a node that has never run from starting a cluster of its own, if a cluster still "
-        "has a member on this server; the package runs it when it is installed"},
+        "has a member on this server; listen lifts that once the cluster is gone; the package runs "
+        "it when it is installed"},
     {0}};
 
 const struct cli_verb cli_verbs_server[] = {

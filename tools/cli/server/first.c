@@ -123,9 +123,13 @@ bool server_listen(struct server *server)
                 "in network.md");
     } else if ((!own->is_running || own->is_waiting) && !own->has_cluster &&
                file->cluster.never_forms != 0) {
-        return SERVER_FAIL(server, CLI_NO,
-            "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
-            file->data_dir);
+        if (!belonging_is_provisional(server))
+            return SERVER_FAIL(server, CLI_NO,
+                "%s has no cluster: is it mounted? Otherwise use torc server join, or found",
+                file->data_dir);
+        if (!former_cluster_is_gone(server))
+            return false;
+        belonging_allow_forming(server);
     }
     const char *bucket = own->memory_bucket;
     if (!own->has_cluster && file->cluster.durability != RING_DURABILITY_DISK)
@@ -147,7 +151,7 @@ static void edit_to_begin_alone(struct server *server)
 {
     const struct host_cluster *cluster = &server->before.cluster;
     node_file_set_members(server, NULL, 0);
-    yaml_text_set(&server->file, "cluster.form", "auto");
+    belonging_allow_forming(server);
     node_file_set_number(server, "cluster.replicas", cluster->replicas);
     if (server->before.members > 1)
         node_file_set_number(server, "cluster.partitions", cluster->partitions);

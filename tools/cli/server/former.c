@@ -57,33 +57,43 @@ static bool shows_cluster(const uint8_t *packet, size_t bytes)
            (present->flags & WIRE_PRESENT_STATE) != 0;
 }
 
-/* If true, `host` is the member's address. */
-static bool hears_member(int fd, char host[ENDPOINT_NAME_BYTES])
+static bool receives_from_member(int fd, char host[ENDPOINT_NAME_BYTES])
 {
-    const uint64_t until_ns = cli_now_ns() + LISTEN_NS;
-    while (cli_now_ns() < until_ns) {
-        uint8_t packet[WIRE_PACKET_BYTES_MIN];
-        struct sockaddr_storage source;
-        struct sockaddr *name = (struct sockaddr *)&source;
-        socklen_t name_bytes = sizeof source;
-        (void)poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SERVER_POLL_NS / 1000000);
-        const ssize_t bytes = recvfrom(fd, packet, sizeof packet, MSG_DONTWAIT, name, &name_bytes);
-        if (bytes > 0 && shows_cluster(packet, (size_t)bytes)) {
-            (void)getnameinfo(name, name_bytes, host, ENDPOINT_NAME_BYTES, NULL, 0, NI_NUMERICHOST);
-            return true;
-        }
-    }
-    return false;
+    uint8_t packet[WIRE_PACKET_BYTES_MIN];
+    struct sockaddr_storage source;
+    struct sockaddr *name = (struct sockaddr *)&source;
+    socklen_t name_bytes = sizeof source;
+    const ssize_t bytes = recvfrom(fd, packet, sizeof packet, MSG_DONTWAIT, name, &name_bytes);
+    if (bytes <= 0 || !shows_cluster(packet, (size_t)bytes))
+        return false;
+    (void)getnameinfo(name, name_bytes, host, ENDPOINT_NAME_BYTES, NULL, 0, NI_NUMERICHOST);
+    return true;
 }
 
-/* True if a cluster sends to any address of this server. */
-static bool is_sought(const struct server *server, char host[ENDPOINT_NAME_BYTES])
+/* Listens at these sockets, and closes them. If true, `host` is the member's address. */
+static bool hears_member(const int *fd, int count, char host[ENDPOINT_NAME_BYTES])
 {
-    const int fd = own_address_open_all(server);
-    const bool is_heard = fd >= 0 && hears_member(fd, host);
-    if (fd >= 0)
-        close(fd);
+    const uint64_t until_ns = cli_now_ns() + LISTEN_NS;
+    struct pollfd polled[OWN_SOCKETS_MAX];
+    bool is_heard = false;
+    for (int i = 0; i < count; i++)
+        polled[i] = (struct pollfd){.fd = fd[i], .events = POLLIN};
+    while (!is_heard && cli_now_ns() < until_ns) {
+        (void)poll(polled, (nfds_t)count, SERVER_POLL_NS / 1000000);
+        for (int i = 0; i < count && !is_heard; i++)
+            is_heard = receives_from_member(fd[i], host);
+    }
+    for (int i = 0; i < count; i++)
+        close(fd[i]);
     return is_heard;
+}
+
+static bool refuse(struct server *server, const char *host, const char *target)
+{
+    return SERVER_FAIL(server, CLI_NO,
+        "the node at %s still sends to %s as a member of its cluster, so this would start a second "
+        "one. Use torc server join, or stop that node if its cluster is lost",
+        host, target);
 }
 
 bool former_cluster_is_silent(struct server *server)
@@ -98,13 +108,28 @@ bool former_cluster_is_silent(struct server *server)
             address.text, strerror(-fd));
         return true;
     }
-    const bool is_heard = hears_member(fd, host);
-    close(fd);
-    return !is_heard || SERVER_FAIL(server, CLI_NO,
-                            "the node at %s still sends to %s as a member of its cluster, so this "
-                            "would start a second one. Use torc server join, or stop that node if "
-                            "its cluster is lost",
-                            host, address.text);
+    return !hears_member(&fd, 1, host) || refuse(server, host, address.text);
+}
+
+bool former_cluster_is_gone(struct server *server)
+{
+    char host[ENDPOINT_NAME_BYTES] = "";
+    int fd[OWN_SOCKETS_MAX];
+    const int count = own_address_open_all(server, fd);
+    if (count < 0)
+        return SERVER_FAIL(server, CLI_NO,
+            "cannot check whether a cluster still has a member on this server (%s): stop torcd, "
+            "and repeat this command",
+            strerror(-count));
+    return !hears_member(fd, count, host) || refuse(server, host, "this server");
+}
+
+/* True if a cluster sends to any address of this server. */
+static bool is_sought(const struct server *server, char host[ENDPOINT_NAME_BYTES])
+{
+    int fd[OWN_SOCKETS_MAX];
+    const int count = own_address_open_all(server, fd);
+    return count > 0 && hears_member(fd, count, host);
 }
 
 /* Otherwise a reinstalled server would run the package's empty cluster until it joins, and the
@@ -117,8 +142,9 @@ bool server_detect(struct server *server)
         return true;
     server_say(server,
         "the node at %s still sends to this server as a member of its cluster, so the node here "
-        "will start no cluster of its own: use torc server join",
+        "will start no cluster of its own: use torc server join, or listen once that cluster is "
+        "gone",
         host);
-    yaml_text_set(&server->file, "cluster.form", "never");
+    belonging_forbid_provisionally(server);
     return node_file_check(server) && node_file_write(server);
 }

@@ -3,6 +3,7 @@
  * Chooses the address of the node on this machine, and checks it. No packet is sent.
  */
 #include <errno.h>
+#include <ifaddrs.h>
 #include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -77,11 +78,39 @@ int own_address_open(const struct server *server)
     return socket_at(bound->is_any ? any : host, address.port, OWN_END);
 }
 
-int own_address_open_all(const struct server *server)
+/* Leaves out 127.0.0.1, where a node may wait, and addresses that cannot be used yet. */
+static int open_each(uint16_t port, int fd[OWN_SOCKETS_MAX])
 {
-    const uint16_t port = server->self.member.address.port;
-    const int fd = socket_at("::", port, OWN_END); /* it gets IPv4 as well */
-    return fd >= 0 ? fd : socket_at("0.0.0.0", port, OWN_END);
+    struct ifaddrs *all;
+    int count = 0, error = 0;
+    if (getifaddrs(&all) != 0)
+        return -errno;
+    for (const struct ifaddrs *i = all; i != NULL && error == 0; i = i->ifa_next) {
+        char host[ENDPOINT_NAME_BYTES];
+        if (i->ifa_addr == NULL ||
+            getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), host, sizeof host, NULL, 0,
+                NI_NUMERICHOST) != 0 ||
+            strcmp(host, "127.0.0.1") == 0)
+            continue;
+        const int opened = count < OWN_SOCKETS_MAX ? socket_at(host, port, OWN_END) : -EMFILE;
+        if (opened >= 0)
+            fd[count++] = opened;
+        else if (opened != -EADDRNOTAVAIL)
+            error = opened;
+    }
+    freeifaddrs(all);
+    while (error != 0 && count > 0)
+        close(fd[--count]);
+    return error != 0 ? error : count;
+}
+
+int own_address_open_all(const struct server *server, int fd[OWN_SOCKETS_MAX])
+{
+    const uint16_t port = server->before.member[server->before.self].address.port;
+    fd[0] = socket_at("::", port, OWN_END); /* it gets IPv4 as well */
+    if (fd[0] < 0)
+        fd[0] = socket_at("0.0.0.0", port, OWN_END);
+    return fd[0] >= 0 ? 1 : open_each(port, fd);
 }
 
 bool own_address_take(struct server *server, const char *text)

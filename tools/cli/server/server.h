@@ -145,6 +145,12 @@ bool server_form(struct server *server);
 /* Edits the file so that the node forms no cluster. Call it once its members and settings are set.
  */
 void belonging_forbid_forming(struct server *server, uint32_t level);
+/* Edits the file so that the node forms a cluster at its next start. */
+void belonging_allow_forming(struct server *server);
+/* Forbids forming in a way that listen may take back. A file that forbids it already stays. */
+void belonging_forbid_provisionally(struct server *server);
+/* True if only belonging_forbid_provisionally keeps the node from forming a cluster. */
+bool belonging_is_provisional(const struct server *server);
 /* Records in the file which cluster the node belongs to, unless it has that record already. */
 void belonging_record(struct server *server, uint32_t generation, uint64_t epoch);
 
@@ -159,7 +165,9 @@ bool server_await_ports(struct server *server, struct torc_client *client);
 bool former_members_are_gone(struct server *server);
 /* Checks for a few seconds that no cluster sends to the address of `self`. */
 bool former_cluster_is_silent(struct server *server);
-/* Listens likewise at all addresses. If a cluster sends, it forbids the node to form its own. */
+/* The same for all addresses of this server, at the port that its file has had. */
+bool former_cluster_is_gone(struct server *server);
+/* Listens at all addresses. If a cluster sends, it forbids the node to form its own. */
 bool server_detect(struct server *server);
 
 /* ---- node_file.c ---- */
@@ -201,8 +209,10 @@ bool own_address_choose(struct server *server, struct torc_addr peer);
 bool own_address_check(struct server *server);
 /* Returns a UDP socket that gets the packets for `self`, or a negative errno. */
 int own_address_open(const struct server *server);
-/* The same for its port at all addresses of this server. */
-int own_address_open_all(const struct server *server);
+/* Opens such sockets for the file's port at all addresses of this server, except for 127.0.0.1
+ * if the node runs there. Returns their number, or a negative errno. */
+#define OWN_SOCKETS_MAX 64
+int own_address_open_all(const struct server *server, int fd[OWN_SOCKETS_MAX]);
 
 /* ---- own_node.c ---- */
 

@@ -382,3 +382,12 @@ void yaml_text_set_line(struct yaml_text *yaml, unsigned number, const char *lin
     splice(
         yaml, at, at + strcspn(text + at, "\r\n"), "%s%s", line, number == 0 ? yaml->line_end : "");
 }
+
+void yaml_text_remove_comment(struct yaml_text *yaml, const char *comment)
+{
+    const char *at = yaml->fault[0] == 0 ? strstr(yaml->text, comment) : NULL;
+    if (at == NULL)
+        return;
+    const size_t from = (size_t)(at - yaml->text);
+    cut_in_line(yaml, from, line_end_at(yaml->text, from));
+}

@@ -29,6 +29,8 @@ void yaml_text_set(struct yaml_text *yaml, const char *path, const char *value);
 void yaml_text_unset(struct yaml_text *yaml, const char *path);
 /* Replaces the line with that number, counted from 1. With 0, it adds a line at the end. */
 void yaml_text_set_line(struct yaml_text *yaml, unsigned number, const char *line);
+/* Removes the comment that begins with that text, if there is one. */
+void yaml_text_remove_comment(struct yaml_text *yaml, const char *comment);
 /* Adds an item to a list of mappings, before position `index`. The list must not be empty. */
 void yaml_text_insert(struct yaml_text *yaml, const char *list, size_t index, const char *item);
 /* Removes such an item, but not its comments. Another item must remain. */
