@@ -135,6 +135,22 @@ def a_site_is_rebuilt_from_its_files(first: Server) -> None:
     first.stop()
 
 
+def a_joined_member_starts_with_its_saved_file(first: Server, second: Server) -> None:
+    """That file records the lost cluster, and the tool that keeps the files puts it back."""
+    saved = second.config.read_text()
+    shutil.rmtree(second.data)
+    first.start()
+    second.join()
+    second.start()
+    second.join()
+    assert RECORD.findall(second.config.read_text()) not in ([], RECORD.findall(saved))
+    second.stop()
+    second.write(saved)
+    second.start()
+    for server in second, first:
+        server.stop()
+
+
 def three_form_by_one_command(servers: list[Server]) -> None:
     members = "".join(f"    - {{id: {i}, name: n{i}, address: 127.0.1.{i}}}\n" for i in (1, 2, 3))
     for node, server in enumerate(servers, 1):
@@ -161,6 +177,7 @@ def main() -> None:
             the_way_out_works(servers[0])
             the_record_survives_a_forced_recovery(*servers[:2])
             a_site_is_rebuilt_from_its_files(servers[0])
+            a_joined_member_starts_with_its_saved_file(*servers[:2])
             three_form_by_one_command(servers)
         finally:
             for server in servers:

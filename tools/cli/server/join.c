@@ -285,7 +285,19 @@ static bool choose_member(struct join *join)
 
 /* ---- the checks ---- */
 
-/* A member keeps its settings, since the operator may be changing them node by node. */
+static void record_cluster(struct join *join)
+{
+    const json_t *status = join->status.json;
+    belonging_record(join->server, (uint32_t)status_number(status, "cluster.generation"),
+        (uint64_t)status_number(status, "cluster.epoch"));
+}
+
+/*
+ * A member keeps its settings, since the operator may be changing them node by node.
+ *
+ * The saved file of a lost cluster keeps its record until the node has made its new directory. That
+ * directory notes the record, so the node still starts if the saved file is put back later.
+ */
 static bool edit_file(struct join *join)
 {
     struct server *server = join->server;
@@ -295,8 +307,8 @@ static bool edit_file(struct join *join)
     if (!join->has_state && !node_file_set_settings(server, status))
         return false;
     belonging_forbid_forming(server, (uint32_t)status_number(status, "cluster.level"));
-    belonging_record(server, (uint32_t)status_number(status, "cluster.generation"),
-        (uint64_t)status_number(status, "cluster.epoch"));
+    if (join->has_state || server->before.record.line == 0)
+        record_cluster(join);
     return node_file_check(server) && own_address_check(server); /* now with all its workers */
 }
 
@@ -403,8 +415,14 @@ static bool start_node(struct join *join)
     if (join->has_state ? server->has_systemd && !systemd_stop(server) : !own_node_discard(server))
         return false;
     join->has_discarded = !join->has_state;
-    return node_file_write_keys(server) && node_file_write(server) && systemd_restart(server) &&
-           (!can_follow(join) || server_await_start(server, join->client));
+    if (!node_file_write_keys(server) || !node_file_write(server) || !systemd_restart(server))
+        return false;
+    if (!can_follow(join))
+        return true;
+    if (!server_await_start(server, join->client))
+        return false;
+    record_cluster(join);
+    return node_file_check(server) && node_file_write(server);
 }
 
 /* A member that has replicas already leaves only once it has handed them over. */
