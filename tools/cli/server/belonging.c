@@ -3,9 +3,10 @@
  * Writes into the node's file what keeps it in its cluster: that it forms no other one, and the
  * record by which it refuses a wrong data directory (drivers/host/storage/belonging.c).
  *
- * From level 7 on, the file has the key `defaults`. Below it, the node must be able to go back to a
- * release that refuses that key, so the file has to spell out what the key stands for. It always
- * has `form: never`, since scripts that rebuild a lost site from saved files replace that line.
+ * From level 7 on, a node that is set up gets the key `defaults`. Below it, the node must be able
+ * to go back to a release that refuses that key, so the file has to spell out what the key stands
+ * for. It always has `form: never`, since scripts that rebuild a lost site from saved files replace
+ * that line.
  *
  * `detect` writes `form: never` too, but for a node that has never had a cluster, so `listen` may
  * take that back. A comment, the mark, tells this case from a member whose volume is not mounted.
@@ -76,9 +77,13 @@ static void switch_defaults(struct server *server, bool is_wanted)
     host_config_free(&former);
 }
 
-void belonging_forbid_forming(struct server *server, uint32_t level)
+void belonging_suit_level(struct server *server, uint32_t level)
 {
     switch_defaults(server, level >= LEVEL_0_7);
+}
+
+void belonging_forbid_forming(struct server *server)
+{
     yaml_text_set(&server->file, "cluster.form", "never");
     yaml_text_remove_comment(&server->file, MARK);
 }

@@ -44,10 +44,12 @@ static bool restart_and_wait(struct server *server)
 static bool forbid_forming(struct server *server)
 {
     const struct host_config *file = &server->before;
-    if (server->own.has_cluster)
-        belonging_forbid_forming(server, server->own.level);
-    else if (file->defaults != HOST_DEFAULTS_BARE && file->cluster.never_forms == 0)
-        yaml_text_set(&server->file, "cluster.form", "auto"); /* also once it has left loopback */
+    if (server->own.has_cluster) {
+        belonging_suit_level(server, server->own.level);
+        belonging_forbid_forming(server);
+    } else if (file->defaults != HOST_DEFAULTS_BARE && file->cluster.never_forms == 0) {
+        belonging_allow_forming(server); /* also once it has left loopback */
+    }
     return node_file_check(server);
 }
 

@@ -56,7 +56,8 @@ bool server_form(struct server *server)
         return false;
     /* A file that is mounted read-only is written by another tool. */
     if (access(server->options.config, W_OK) == 0) {
-        belonging_forbid_forming(server, own->level);
+        belonging_suit_level(server, own->level);
+        belonging_forbid_forming(server);
         belonging_record(server, own->generation, own->epoch);
         if (!node_file_check(server) || !node_file_write(server))
             return false;

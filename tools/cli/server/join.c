@@ -306,7 +306,11 @@ static bool edit_file(struct join *join)
     const json_t *status = join->status.json;
     if (!join->has_state && !node_file_set_settings(server, status))
         return false;
-    belonging_forbid_forming(server, (uint32_t)status_number(status, "cluster.level"));
+    /* Older programs on a member's server take their seeds from its file, and refuse `defaults`. */
+    const uint32_t level = (uint32_t)status_number(status, "cluster.level");
+    if (!join->has_state || level < LEVEL_0_7)
+        belonging_suit_level(server, level);
+    belonging_forbid_forming(server);
     if (join->has_state || server->before.record.line == 0)
         record_cluster(join);
     return node_file_check(server) && own_address_check(server); /* now with all its workers */

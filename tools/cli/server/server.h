@@ -142,9 +142,10 @@ void survival_warn(const struct server *server, const json_t *status, const stru
 /* ---- form.c, belonging.c ---- */
 
 bool server_form(struct server *server);
-/* Edits the file so that the node forms no cluster. Call it once its members and settings are set.
- */
-void belonging_forbid_forming(struct server *server, uint32_t level);
+/* Adds or removes the key `defaults`. Call it once the file's members and settings are set. */
+void belonging_suit_level(struct server *server, uint32_t level);
+/* Edits the file so that the node forms no cluster. */
+void belonging_forbid_forming(struct server *server);
 /* Edits the file so that the node forms a cluster at its next start. */
 void belonging_allow_forming(struct server *server);
 /* Forbids forming in a way that listen may take back. A file that forbids it already stays. */
