@@ -15,18 +15,19 @@
 static_assert(TORC_TABLE_NAME_BYTES_MAX <= NAME_BYTES_MAX, "room for either name");
 
 #define DESCRIPTION_START "{\"torc_table\":"
-static const uint32_t log_format = OLOG_FORMAT;
+static const uint32_t log_format = OLOG_FORMAT, part_format = OLOG_PART_FORMAT;
 
 /* A key by which a table or a log is found. */
 static const struct marker {
     const char *what, *ending; /* of the key, behind the name */
     enum torc_type type;
-    struct torc_bytes start; /* of the value, or of the first element */
+    struct torc_bytes start[2]; /* of the value or the first element, in each format that it has */
 } markers[] = {
-    {"table", "/", TORC_TYPE_STRING, TORC_TEXT(DESCRIPTION_START)},
-    {"table", "/c/0", TORC_TYPE_STRING, TORC_TEXT(DESCRIPTION_START)},
-    {"log", OLOG_STREAM_ENDING, TORC_TYPE_STREAM, TORC_TEXT("LOG")} /* in any format */,
-    {"log", OLOG_DIRECTORY_ENDING, TORC_TYPE_MAP, {&log_format, sizeof log_format}},
+    {"table", "/", TORC_TYPE_STRING, {TORC_TEXT(DESCRIPTION_START)}},
+    {"table", "/c/0", TORC_TYPE_STRING, {TORC_TEXT(DESCRIPTION_START)}},
+    {"log", OLOG_STREAM_ENDING, TORC_TYPE_STREAM,
+        {{&log_format, sizeof log_format}, {&part_format, sizeof part_format}}},
+    {"log", OLOG_DIRECTORY_ENDING, TORC_TYPE_MAP, {{&log_format, sizeof log_format}}},
 };
 
 struct candidate {
@@ -75,6 +76,12 @@ static bool candidates_take(void *context, const struct torc_scanned *piece)
     return found->count == 0;
 }
 
+static bool begins_with(struct torc_bytes value, struct torc_bytes start)
+{
+    return start.bytes != 0 && value.bytes > start.bytes &&
+           memcmp(value.data, start.data, start.bytes) == 0;
+}
+
 /* -TORC_EINUSE: the key is that marker; 0: it is not. */
 static int examine(
     struct torc_client *client, const struct candidate *candidate, uint64_t timeout_ns)
@@ -94,8 +101,7 @@ static int examine(
     struct torc_element first;
     const struct torc_bytes value =
         torc_elements_next(&elements, &first) ? first.value : acted.done->value;
-    return value.bytes > marker->start.bytes &&
-                   memcmp(value.data, marker->start.data, marker->start.bytes) == 0
+    return begins_with(value, marker->start[0]) || begins_with(value, marker->start[1])
                ? -TORC_EINUSE
                : 0;
 }

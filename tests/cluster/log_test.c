@@ -226,6 +226,12 @@ static void a_bucket_with_a_log_becomes_no_cache(void **state)
     append(&one, "a");
     save(&one);
     assert_int_equal(torc_put(client, "no/batches", 10, "LOG1.", 5, TIMEOUT_NS, NULL), 0);
+    const struct torc_action login = {.verb = TORC_DO_APPEND,
+        .type = TORC_TYPE_STREAM,
+        .key = TORC_TEXT("audit/batches"),
+        .value = TORC_TEXT("LOGIN anna")};
+    const struct torc_list audit = {.action = &login, .count = 1, .timeout_ns = TIMEOUT_NS};
+    assert_int_equal(torc_act(client, &audit, NULL), 0);
     for (size_t i = 0; i < 3; i++) {
         const int error = torc_client_bucket_change(
             client, TORC_BUCKET_CHANGE, &wanted[i], TORC_BUCKET_TTL, TIMEOUT_NS, &changed);
