@@ -92,17 +92,22 @@ static uint16_t locate(struct site *site, struct site_facts *facts)
     return bucket[0];
 }
 
+/* A log that has had a primary, but no entry yet, has only notes. The hidden records of another
+ * empty stream are its consumer groups. */
+static bool is_log(struct site *site, struct torc_bytes elements)
+{
+    struct torc_element first;
+    if (torc_elements_next(&elements, &first))
+        return olog_batch_read(&first, &(struct olog_batch){0});
+    struct torc_bytes records = site_notes(site);
+    return olog_note_next(&records, &(struct olog_note){0});
+}
+
 bool site_inspect(struct site *site, struct site_facts *facts)
 {
-    struct torc_done stream = site_act(site, olog_on_stream(site->log, TORC_DO_RANGE, 0));
-    struct torc_element first;
-    *facts = (struct site_facts){0};
-    facts->has_stream = stream.version != 0;
-    /* A log that has had a primary, but no entry yet, has only notes. */
-    const bool is_log = torc_elements_next(&stream.elements, &first)
-                            ? olog_batch_read(&first, &(struct olog_batch){0})
-                            : stream.examined != 0;
-    if (facts->has_stream && !is_log)
+    const struct torc_done stream = site_act(site, olog_on_stream(site->log, TORC_DO_RANGE, 0));
+    *facts = (struct site_facts){.has_stream = stream.version != 0};
+    if (facts->has_stream && !is_log(site, stream.elements))
         site_ended(site, TORC_STATUS_DAMAGED);
     /* Newer checkpoints may trim the batch of the one that was read. So a no counts only if the
      * checkpoint is still the same afterwards. */
