@@ -156,7 +156,7 @@ struct client_core *client_core_create(
     core->trouble = "";
     client_list_init(&core->unrouted);
     client_list_init(&core->large_waiting);
-    core->large_last_parked = CLIENT_NONE;
+    core->large_last_parked = core->large_short_parked = CLIENT_NONE;
     /* An earlier client may have had the same address. A late answer to one of its reads must not
      * match a read of this one. */
     const uint32_t generation = (uint32_t)client_random(core);

@@ -136,7 +136,7 @@ __attribute__((noinline)) void client_get_fragment(
         request->wants_large = true;
         if (request->operation == WIRE_OP_GET)
             core->expiry[client_index(core, request)] = reply->total;
-        client_park(core, request, CLIENT_LARGE);
+        client_large_park(core, request);
         return;
     }
     struct client_large *large = &core->large[request->large];

@@ -4,8 +4,9 @@
  * wanted, in flight, or arrived. All values share their destination's window (window.c).
  *
  * Values travel to each destination in the order of their calls: writes get their slots in that
- * order, and the oldest slot sends first. So a head assembles one value of a client at a time, and
- * a batch of an ordered log does not overtake the one that it must follow.
+ * order (large_queue.c has the exception), and the oldest slot sends first. So a head assembles one
+ * value of a client at a time, and a batch of an ordered log does not overtake the one that it must
+ * follow.
  */
 #include <string.h>
 
@@ -16,11 +17,6 @@
 #define SENT_AGAIN 2u
 
 #define JUMBO_TRIES 2u /* timeouts without progress, after which jumbo frames count as lost */
-
-bool client_is_long_write(const struct client_request *request)
-{
-    return !client_is_read(request) && request->value_bytes > CLIENT_SHORT_BYTES;
-}
 
 uint32_t client_long_slots(const struct client_config *config)
 {
@@ -48,7 +44,7 @@ uint32_t client_large_bytes(const struct client_core *core, const struct client_
  *
  * Long writes may be stuck at a partition that is unavailable, and must not stop the short values
  * of all others. So a short write counts for nothing, and a long one for so much that they leave a
- * quarter of the short slots free.
+ * third of the short slots free.
  */
 static uint32_t charge_for(const struct client_core *core, uint32_t bytes)
 {
@@ -56,7 +52,7 @@ static uint32_t charge_for(const struct client_core *core, uint32_t bytes)
     if (bytes <= CLIENT_SHORT_BYTES)
         return 0;
     const uint32_t least = client_long_slots(config) * TORC_VALUE_BYTES_MAX /
-                           (config->large - config->large_short / 4);
+                           (config->large - config->large_short / 3);
     return bytes > least ? bytes : least;
 }
 

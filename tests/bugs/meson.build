@@ -90,6 +90,7 @@ bugs_groups = [
   'session_never_ended',
   'short_chain_keeps_expired',
   'short_chain_stalls',
+  'short_values_awaited_another_partition',
   'slots_held_by_those_who_wait',
   'snapshot_thawed_before_its_answer',
   'snapshots_exceeded_memory',

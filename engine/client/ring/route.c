@@ -372,31 +372,15 @@ static bool refuse_above_level(struct client_core *core, struct client_request *
     return true;
 }
 
-/* True if the write must let an earlier one get its slot first. A short write passes a queue that
- * is held up by a long write to another partition, since that partition may be unavailable. */
-static bool is_behind_parked_write(
-    const struct client_core *core, const struct client_request *write)
-{
-    const struct client_request *last = client_request_at(core, core->large_last_parked);
-    if (last == NULL || last->state != CLIENT_LARGE || client_is_read(last))
-        return false;
-    const struct client_request *first = &core->requests[core->large_waiting.first];
-    return client_is_long_write(write) || !client_is_long_write(first) ||
-           first->partition == write->partition;
-}
-
 /* Gives a request a slot for its large value. False: it waits for one. */
 static bool take_slot(struct client_core *core, struct client_request *request)
 {
     if (request->settles && client_settle_awaits_slot(core, request))
         return false;
-    const bool is_write = !client_is_read(request);
-    if (!(is_write && is_behind_parked_write(core, request)) &&
+    if (!client_large_must_queue(core, request) &&
         client_large_take(core, request, client_large_bytes(core, request)))
         return true;
-    if (is_write)
-        core->large_last_parked = client_index(core, request);
-    client_park(core, request, CLIENT_LARGE);
+    client_large_park(core, request);
     return false;
 }
 
@@ -597,21 +581,5 @@ void client_dispatch_unrouted(struct client_core *core)
     while (request != last && (request = client_pop(core, &core->unrouted)) != NULL) {
         request->state = CLIENT_DELAYED;
         client_dispatch(core, request);
-    }
-}
-
-void client_dispatch_large(struct client_core *core)
-{
-    core->large_freed = false;
-    while (!client_list_empty(&core->large_waiting)) {
-        struct client_request *request = &core->requests[core->large_waiting.first];
-        if (client_large_find(core, request, client_large_bytes(core, request)) == NULL)
-            return;
-        (void)client_pop(core, &core->large_waiting);
-        request->state = CLIENT_DELAYED;
-        const uint32_t last_parked = core->large_last_parked;
-        core->large_last_parked = CLIENT_NONE; /* none of them is before this one */
-        client_dispatch(core, request);
-        core->large_last_parked = last_parked;
     }
 }
