@@ -10,10 +10,10 @@
  *   each worker           <---------------------- KNOCK, by its host, from a new socket
  *   HEARTBEAT             ----------------------> plans as usual
  *
- * That usually takes 0.1 s. For the first HOLD_NS the member gets no replica, so torc server join
- * can take it back at no cost. One that stays gets replicas, which the cluster may need, but
- * only in the middle of chains. A client can read from any other replica, but it sends its writes
- * to the head, and a backup reads from the tail.
+ * That usually takes 0.1 s. A member that torc server join has added gets no replica for the first
+ * HOLD_NS, so that the command can take it back at no cost. Any other gets replicas, which the
+ * cluster may need, but only in the middle of chains. A client can read from any other replica, but
+ * it sends its writes to the head, and a backup reads from the tail.
  *
  * Only arrivals count, and never silence. Where firewalls admit nothing but the members' ports
  * between servers, no knock arrives. So the pings of `torc status` count as well. Other packets of
@@ -24,9 +24,10 @@
  * and with it the firewall.
  *
  * Rule G6 (A new member is held back). Until a knock or a ping from another machine has reached
- * each of its ports, a new member gets no replica, for up to 20 s. No drain shortens a chain
- * meanwhile. After that it is neither head nor tail where other members can be. Otherwise clients
- * could not write to its partitions. Planted bugs: unreached_head.
+ * each of its ports, a new member is neither head nor tail where other members can be. Otherwise
+ * clients could not write to its partitions. If torc server join may still take it back, it gets no
+ * replica at all, for up to 20 s. No drain shortens a chain meanwhile. Planted bugs:
+ * unreached_head.
  */
 #include "engine/control/internal.h"
 #include "engine/control/report/report.h"
@@ -72,6 +73,13 @@ static bool needs_test(const struct membership *m)
     return state->claimed;
 }
 
+/* True if torc server join may have added this member, and so may remove it again. That command
+ * records the cluster in the node's file, and removes no member that has run before. */
+static bool may_be_taken_back(const struct membership *m)
+{
+    return m->config.recorded_generation != 0 && state_member(&m->state, own_id(m))->past[0] == 0;
+}
+
 void unreached_step(struct membership *m)
 {
     struct unreached *test = &m->unreached;
@@ -80,6 +88,8 @@ void unreached_step(struct membership *m)
         test->held_until_ns = membership_now(m) + HOLD_NS;
     } else if (test->own == PORTS_NEW && m->heartbeat.is_up) {
         test->own = needs_test(m) ? PORTS_AWAITED : PORTS_PASS;
+        if (!may_be_taken_back(m))
+            test->held_until_ns = 0;
     }
     if (test->own != PORTS_AWAITED)
         return;

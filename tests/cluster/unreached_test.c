@@ -11,6 +11,8 @@
 #include <cmocka.h>
 
 #include "engine/client/ping.h"
+#include "engine/control/internal.h"
+#include "engine/node/internal.h"
 #include "engine/node/reports.h"
 #include "engine/wire/knock.h"
 #include "tests/harness/caller.h"
@@ -51,8 +53,8 @@ static void start(struct world *world, unsigned id, bool has_mark)
     node_test_ports(world_node(world, id), has_mark);
 }
 
-/* Returns a cluster of three, to which a fourth member was added. No knock has arrived. */
-static struct world *grown(struct world_config config)
+/* Returns a cluster of three, to which a fourth member was added. Its node has not started. */
+static struct world *added(struct world_config config)
 {
     config.nodes = NEW;
     config.members = NEW - 1;
@@ -72,7 +74,21 @@ static struct world *grown(struct world_config config)
                             .ip = at.ip,
                             .port = at.port,
                             .workers = (uint16_t)config.workers});
+    return world;
+}
+
+/* Starts the node as torc server join does, which records the cluster in the node's file. */
+static void start_by_join(struct world *world)
+{
     start(world, NEW, false);
+    world_node(world, NEW)->control->membership->config.recorded_generation = 1;
+}
+
+/* Returns that cluster two seconds after the join has started the node. No knock has arrived. */
+static struct world *grown(struct world_config config)
+{
+    struct world *world = added(config);
+    start_by_join(world);
     for (unsigned ms = 0; ms < 2000; ms += 2) {
         world_run(world, 2 * TALE_MS);
         assert_true(config.older != 0 || replicas_of_new(world) == 0);
@@ -192,6 +208,37 @@ static void knocks_end_the_hold_at_once(void **unused)
     world_destroy(world);
 }
 
+/* Firewalls between the servers may stop the knocks, although clients get through. */
+static void a_member_that_is_added_by_hand_gets_replicas_at_once_but_no_head(void **unused)
+{
+    (void)unused;
+    struct world *world = added((struct world_config){0});
+    start(world, NEW, false);
+    for (unsigned ms = 0; ms < 2000; ms += 2) {
+        world_run(world, 2 * TALE_MS);
+        assert_int_equal(heads_of(world, NEW), 0);
+    }
+    assert_int_not_equal(replicas_of_new(world), 0);
+    world_destroy(world);
+}
+
+/* No command would remove that member, and its chains may be read-only without it. */
+static void a_member_on_a_new_disk_gets_replicas_at_once_but_no_head(void **unused)
+{
+    (void)unused;
+    struct world *world =
+        grown((struct world_config){.workers = 1, .restart_wait_ns = WORLD_NO_RESTART_WAIT});
+    knock(world, 1, 0);
+    world_kill(world, NEW);
+    world_run(world, S);
+    world_wipe(world, NEW);
+    start_by_join(world);
+    world_run(world, 2 * S);
+    assert_int_not_equal(replicas_of_new(world), 0);
+    assert_int_equal(heads_of(world, NEW), 0);
+    world_destroy(world);
+}
+
 static void note_status(void *context, enum torc_status status, uint32_t bytes)
 {
     (void)bytes;
@@ -239,6 +286,8 @@ TEST_GROUP(unreached)
         cmocka_unit_test(a_drain_waits_for_the_end_of_the_hold),
         cmocka_unit_test(a_single_replica_stays_where_clients_reach_it),
         cmocka_unit_test(knocks_end_the_hold_at_once),
+        cmocka_unit_test(a_member_that_is_added_by_hand_gets_replicas_at_once_but_no_head),
+        cmocka_unit_test(a_member_on_a_new_disk_gets_replicas_at_once_but_no_head),
         cmocka_unit_test(of_all_that_a_client_asks_only_its_pings_count),
         cmocka_unit_test(nobody_is_tested_before_level_7),
     };

@@ -23,6 +23,7 @@ static void begin(void)
     for (uint16_t i = 0; i < state->slots; i++)
         member[i].address.ip = ID(i);
     m->config.store = &store;
+    m->config.recorded_generation = 1; /* as after torc server join */
     m->control->member = &own;
     side = m->control->shared->worker = memset(workers, 0, sizeof workers);
     m->control->shared->workers = 2;
@@ -77,7 +78,13 @@ static void a_restart_goes_on_with_the_test_but_begins_none(void **unused)
     CASE(set_chain("ADB"), restart(true) == UNREACHED);
     CASE(m->config.store = NULL, first_start() == HELD);
     CASE(m->config.store = NULL, member[D].past[0] = 7, first_start() == 0);
-    CASE(member[D].past[0] = 7, first_start() == HELD); /* on a new disk */
+}
+
+static void only_a_member_that_join_may_take_back_gets_no_replica(void **unused)
+{
+    (void)unused;
+    CASE(m->config.recorded_generation = 0, first_start() == UNREACHED); /* added by hand */
+    CASE(member[D].past[0] = 7, first_start() == UNREACHED);             /* on a new disk */
 }
 
 static bool status_is(const char *wanted)
@@ -157,6 +164,7 @@ TEST_GROUP(new_members)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_new_data_node_on_its_own_machine_is_tested),
         cmocka_unit_test(a_restart_goes_on_with_the_test_but_begins_none),
+        cmocka_unit_test(only_a_member_that_join_may_take_back_gets_no_replica),
         cmocka_unit_test(the_test_ends_once_each_port_was_reached),
         cmocka_unit_test(a_leader_that_knocks_holds_back_members_that_are_up),
         cmocka_unit_test(a_member_is_reported_after_the_time_for_a_few_knocks),
