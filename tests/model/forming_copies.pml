@@ -158,11 +158,12 @@ inline change(new_members)
     with = 0
 }
 
-/* A node that is no old copy stops only in the two cases that the manual lists. */
+/* A node that is no old copy stops only in the cases that the manual lists. */
 inline stop(is_really_there)
 {
     assert(HAS(old, me) || has_forked ||
-           (dir[me].lineage == REBUILT && !vouched && HAS(listening, me) && is_really_there));
+           (dir[me].lineage == REBUILT && !vouched && HAS(listening | moved, me) &&
+            is_really_there));
     stopped = stopped | BIT(me)
 }
 
@@ -287,7 +288,9 @@ end:
             copy_of = 0;
             has_returned = 1;
             up = up | BIT(0);
-            if :: vouched = 1 :: skip fi
+            if :: vouched = 1 :: skip fi;
+            /* It may begin as the package's cluster, and then be moved from loopback. */
+            if :: moved = moved | BIT(0) :: skip fi
         fi
     }
     od

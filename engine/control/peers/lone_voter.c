@@ -106,7 +106,8 @@ static bool is_recorded(const struct membership *m)
 /*
  * The sender has another history. True if this node's directory lay hidden while that cluster ran
  * here. A rebuilt site looks the same to the nodes, since neither knows which cluster came first.
- * But it was formed at this address, and the lost cluster was silent when it started.
+ * But usually it was formed at this address, and the lost cluster was silent when it started.
+ * Otherwise only its file's record saves it, since to go on could lose acknowledged writes.
  */
 static bool was_hidden(const struct membership *m, uint32_t id, const struct wire_present *answer)
 {
