@@ -94,6 +94,19 @@ def the_former_cluster_is_gone(first: Machine, detected: str) -> None:
     assert "serves at 10.0.0.1" in first.run(LISTEN)
 
 
+def a_lost_member_stops_no_new_cluster(first: Machine, second: Machine) -> None:
+    """Both clusters have the same key, so only the record tells the new one from a hidden directory."""
+    second.run("systemctl kill torcd")
+    empty(first, PACKAGED)
+    first.run("systemctl start torcd")
+    first.repeat("torc put fruit pear")
+    first.repeat(LISTEN)
+    second.run("systemctl start torcd")
+    first.repeat("torc status | grep 'another cluster'")
+    first.run("sleep 3")  # for the challenge, which is repeated once a second
+    assert first.repeat("torc get fruit").strip() == "pear"
+
+
 def main() -> None:
     enter_namespaces()
     os.umask(0o022)
@@ -112,6 +125,7 @@ def main() -> None:
             the_former_cluster_is_gone(first, detected)
             set_up(first, second)
             second.repeat("torc put fruit apple")
+            a_lost_member_stops_no_new_cluster(first, second)
         finally:
             for server in servers:
                 print(server.folder.name, server.run("tail -n 15 ../log"), sep="\n")

@@ -8,6 +8,7 @@
  */
 #include <unistd.h>
 
+#include "engine/wire/level.h"
 #include "tools/cli/server/server.h"
 
 #define PARTITIONS_PER_WORKER 8u /* with fewer, the workers' loads are uneven */
@@ -45,7 +46,10 @@ static bool forbid_forming(struct server *server)
 {
     const struct host_config *file = &server->before;
     if (server->own.has_cluster) {
-        belonging_suit_level(server, server->own.level);
+        /* Older programs take their seeds from a finished file, and would refuse `defaults`. */
+        const bool is_finished = file->cluster.never_forms != 0 && !moves(server);
+        if (!is_finished || server->own.level < LEVEL_0_7)
+            belonging_suit_level(server, server->own.level);
         belonging_forbid_forming(server);
     } else if (file->defaults != HOST_DEFAULTS_BARE && file->cluster.never_forms == 0) {
         belonging_allow_forming(server); /* also once it has left loopback */
@@ -63,9 +67,12 @@ static bool serve(struct server *server)
         return false;
     /* The file counts from the next start on. Until then the node would report may_form_alone. */
     const bool may_form = !serves || server->before.cluster.never_forms == 0;
-    const bool restarts = may_form && server->file.is_changed && server->has_systemd &&
-                          server->own.members == 1 && server->own.memory_bucket[0] == 0;
+    const bool forbids = may_form && server->file.is_changed;
     belonging_record(server, server->own.generation, server->own.epoch);
+    /* Until it has read the record, a node that has moved looks like a hidden directory (15d). */
+    const bool vouches = moves(server) && server->file.is_changed;
+    const bool restarts = (forbids || vouches) && server->has_systemd && server->own.members == 1 &&
+                          server->own.memory_bucket[0] == 0;
     if (!node_file_check(server) || !node_file_write(server) ||
         (restarts && !restart_and_wait(server)))
         return false;
