@@ -376,6 +376,24 @@ static void retired_classes_leave_room_for_splits(void **unused)
     assert_int_equal(world_newest(world)->classes, 3);
 }
 
+/* Half of the ring is taken, but by a bucket that is in use. */
+static void a_large_bucket_gives_no_other_one_the_splits_of_a_retired_class(void **unused)
+{
+    (void)unused;
+    struct torc_bucket_info large = thumbnails;
+    large.partitions = config.places / 2;
+    config.spare += large.partitions;
+    begin();
+    (void)create(large);
+    (void)create(pages);
+    split(pages, OWN + 1);
+    change(TORC_BUCKET_REMOVE, pages, 0);
+    world_run(world, 3 * S + 2 * IDLE_NS);
+    assert_true(ring_class_is_retired(&world_newest(world)->class[2]));
+    const uint16_t number = create(pages);
+    assert_int_equal(world_newest(world)->class[number].partitions, OWN);
+}
+
 /* ---- under faults ---- */
 
 enum absence { CRASHED, CUT_OFF, PAUSED, ABSENCES };
@@ -510,6 +528,7 @@ TEST_GROUP(retire)
         IN_ONE_WORLD(the_logs_of_a_later_class_survive_a_restart),
         IN_ONE_WORLD(a_full_ring_gives_the_closest_retired_class),
         IN_ONE_WORLD(retired_classes_leave_room_for_splits),
+        IN_ONE_WORLD(a_large_bucket_gives_no_other_one_the_splits_of_a_retired_class),
         cmocka_unit_test_setup(no_old_data_shows_in_a_later_bucket, configure),
         cmocka_unit_test_setup(a_cache_whose_loss_is_accepted_forbids_no_stop, configure),
     };

@@ -22,7 +22,7 @@
  * - That of a retired class with the same partitions, hash and service, which was never split. It
  *   must have been unused for more than half of session_idle, so that no client still writes in one
  *   of its sessions.
- * - That of such a class that was split later, if the classes other than 0 have more partitions
+ * - That of such a class that was split later, if the classes without a bucket have more partitions
  *   than the ring has room left for. The new class keeps those splits.
  * - The next free one, if the ring has fewer than 64 classes, and room for the partitions.
  * - That of the retired class with the same hash and the closest number of partitions, which the
@@ -97,12 +97,15 @@ bool retire_may_append(struct membership *m, uint32_t partitions)
 }
 
 /* If no split class were used again, each bucket that is split and removed would leave one behind,
- * until the ring had no room for any split. So they are used again once the classes other than 0
- * take more room than is left. */
+ * until the ring had no room for any split. So they are used again once the classes without a
+ * bucket take more room than is left. */
 bool retire_keeps_splits(struct membership *m, const struct ring_class *class, uint32_t partitions)
 {
-    const uint32_t own = m->state.places - m->state.class[0].partitions;
-    return ring_roots(class) == partitions && m->state.places + own > divide_places(m);
+    uint32_t unused = 0;
+    for (uint16_t i = 1; i < m->state.classes; i++)
+        if (state_bucket_in(&m->state, i, NULL) == NULL)
+            unused += m->state.class[i].partitions;
+    return ring_roots(class) == partitions && m->state.places + unused > divide_places(m);
 }
 
 /* A write in a session that the new chain does not know would end as unknown. Clients replace a
