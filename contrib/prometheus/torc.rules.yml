@@ -209,13 +209,6 @@ groups:
         annotations:
           summary: "a member is isolated"
           description: "torc status says why"
-      - alert: TorcMemberUnreached
-        expr: max by (cluster) (torc_condition{job="torc",condition="member_unreached"}) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "a new member is the head of no partition, since clients may not reach its ports"
-          description: "open them in its firewall, and run torc status on a client's machine"
       - alert: TorcMemberRelapsing
         expr: max by (cluster) (torc_condition{job="torc",condition="member_relapsing"}) > 0
         for: 1m
@@ -272,6 +265,13 @@ groups:
         annotations:
           summary: "a member lags, and has been left behind"
           description: "torc status says why"
+      - alert: TorcMemberUnreached
+        expr: max by (cluster) (torc_condition{job="torc",condition="member_unreached"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a new member is the head of no partition, since clients may not reach its ports"
+          description: "open them in its firewall, and run torc status on a client's machine"
       - alert: TorcDataGivenUp
         expr: max by (cluster) (torc_condition{job="torc",condition="data_given_up"}) > 0
         for: 0s

@@ -10,10 +10,10 @@
  *   each worker           <---------------------- KNOCK, by its host, from a new socket
  *   HEARTBEAT             ----------------------> plans as usual
  *
- * That usually takes 0.1 s. A member that torc server join has added gets no replica for the first
- * HOLD_NS, so that the command can take it back at no cost. Any other gets replicas, which the
- * cluster may need, but only in the middle of chains. A client can read from any other replica, but
- * it sends its writes to the head, and a backup reads from the tail.
+ * That usually takes 0.1 s. If the member's file records the cluster, as after torc server join, it
+ * gets no replica for the first HOLD_NS, so that the command can take it back at no cost. Otherwise
+ * it gets replicas, which the cluster may need, but only in the middle of chains. A client can read
+ * from any other replica, but it sends its writes to the head, and a backup reads from the tail.
  *
  * Only arrivals count, and never silence. Where firewalls admit nothing but the members' ports
  * between servers, no knock arrives. So the pings of `torc status` count as well. Other packets of
@@ -24,10 +24,10 @@
  * and with it the firewall.
  *
  * Rule G6 (A new member is held back). Until a knock or a ping from another machine has reached
- * each of its ports, a new member is neither head nor tail where other members can be. Otherwise
- * clients could not write to its partitions. If torc server join may still take it back, it gets no
- * replica at all, for up to 20 s. No drain shortens a chain meanwhile. Planted bugs:
- * unreached_head.
+ * each of its ports, a new member is neither head nor tail where other replicas can be. Otherwise
+ * clients could not write to its partitions. It gets a partition's only replica just if that has to
+ * move, as in a drain. While torc server join may take it back, which is for up to 20 s, it gets no
+ * replica at all, and no drain shortens a chain. Planted bugs: unreached_head.
  */
 #include "engine/control/internal.h"
 #include "engine/control/report/report.h"

@@ -219,6 +219,9 @@ static void a_member_that_is_added_by_hand_gets_replicas_at_once_but_no_head(voi
         assert_int_equal(heads_of(world, NEW), 0);
     }
     assert_int_not_equal(replicas_of_new(world), 0);
+    world_run(world, 2 * S);
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, member_unreached);
+    assert_true(health_await_ok(world)); /* calls succeed, so torc status --check does too */
     world_destroy(world);
 }
 

@@ -101,9 +101,6 @@ enum condition_source {
     X(member_down, WARNING, FIGURES, 0, 60, "a member is down",                                    \
         "read its log, and start it again or remove it")                                           \
     X(member_isolated, WARNING, CLUSTER, 0, 60, "a member is isolated", "torc status says why")    \
-    X(member_unreached, WARNING, CLUSTER, 0, 60,                                                   \
-        "a new member is the head of no partition, since clients may not reach its ports",         \
-        "open them in its firewall, and run torc status on a client's machine")                    \
     X(member_relapsing, WARNING, CLUSTER, 0, 60, "a member lags again and again",                  \
         "torc status says why")                                                                    \
     X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
@@ -125,6 +122,9 @@ enum condition_source {
         "stop no other node; torc status shows what the partitions wait for")                      \
     X(member_lagging, NOTICE, CLUSTER, 0, 60, "a member lags, and has been left behind",           \
         "torc status says why")                                                                    \
+    X(member_unreached, NOTICE, CLUSTER, 0, 60,                                                    \
+        "a new member is the head of no partition, since clients may not reach its ports",         \
+        "open them in its firewall, and run torc status on a client's machine")                    \
     X(data_given_up, NOTICE, CLUSTER, 0, 0,                                                        \
         "partitions have given up acknowledged writes within the last day",                        \
         "the nodes' logs name them; see \"Lost partitions\" in troubleshooting.md")                \
