@@ -388,7 +388,11 @@ bool key_writer_claim(struct key_writer *writer, const struct key_claim *claim, 
 {
     const uint64_t lacking = key_claim_take(claim, freed);
     writer->expects_full |= lacking != 0;
-    return lacking <= claim->excess;
+    if (lacking > claim->excess)
+        return false;
+    if (lacking != 0)
+        *claim->room = 0; /* the key is written all the same, and may take all that is left */
+    return true;
 }
 
 static void look_ended(struct write_call *call, const struct torc_done *found)
@@ -397,8 +401,8 @@ static void look_ended(struct write_call *call, const struct torc_done *found)
     struct key_writer *writer = written->writer;
     const uint64_t version = found->status == TORC_STATUS_OK ? found->version : 0;
     const uint64_t freed = version != 0 ? key_cost_of_live(&written->claim.cost, found) : 0;
-    /* A stale key is to stay if its successor does not fit. It would be gone by the time that the
-     * nodes refuse a later list. */
+    /* The first batch deletes the stale key, so a later FULL would lose it. Begin only if the
+     * estimate says that all of its successor fits. */
     if (version != 0 && written->condition != KEY_ALWAYS && written->claim.excess != KEY_ANY_EXCESS)
         written->claim.excess = 0;
     if (!key_condition_holds(written->condition, version, written->version)) {

@@ -2,16 +2,19 @@
  *
  * A cache takes every write, and evicts other keys for it. A restore must not cost it a live key,
  * but it may leave keys out, since a cache may lack any. So each partition of a cache has an
- * account of its free memory. A key is written only if it can take its cost from there.
+ * account of its free memory, from which each key takes its cost.
  *
  * Programs may fill the cache meanwhile. The restore keeps asking the nodes, and lowers each
  * account to what is really free.
  *
- * These accounts are cautious estimates, and need the nodes' figures. From level 7 on, the
- * partition itself refuses a write instead of evicting for it (engine/wire/no_eviction.h). Except
- * in a dry run, the accounts then hold back only collections that take several batches: one that
- * cannot fit even at best, since programs would evict keys while its first part fills the
- * partition, and one that may not fit and would replace a stale key that is otherwise to stay.
+ * These accounts are cautious estimates, and need the nodes' figures. Below level 7 and in a dry
+ * run, a key that exceeds its account is left out. Otherwise the partition itself refuses a write
+ * instead of evicting for it (engine/wire/no_eviction.h). The accounts then hold back only
+ * collections that take several batches, and only in two cases:
+ *
+ * - It cannot fit even at best. Its first part would fill the partition, and programs' writes would
+ *   then evict keys.
+ * - It may not fit, and would replace a stale key that is otherwise to stay.
  */
 #ifndef BACKUP_RESTORE_CACHES_H
 #define BACKUP_RESTORE_CACHES_H

@@ -35,9 +35,9 @@ bool restore_usage_read_groups(struct restore_usage *usage, const struct restore
     return ask_groups(usage, buckets->client, timeout_ns);
 }
 
-/* Returns the bytes that no partition exceeds that is missing in a node's rows. Each worker lists
- * its largest ones by falling size, so only a full list omits any, and none above its last. Where
- * two lists look like one, the result is only higher. */
+/* Returns an upper bound for the size of the partitions that a node does not list. Each worker
+ * lists its largest ones by falling size, so only a full list omits any, and none above its last.
+ * Where two lists look like one, the result is only higher. */
 static uint64_t unlisted_max_of(const struct wire_top *top, int rows)
 {
     uint64_t most = 0;

@@ -1273,6 +1273,19 @@ static void a_stale_collection_is_not_risked_for_a_doubtful_successor(void **sta
     }
 }
 
+/* Otherwise the account would still show that room, and a stale collection be risked for it. */
+static void a_key_that_exceeds_the_estimate_uses_up_its_room(void **state)
+{
+    (void)state;
+    _Atomic uint64_t room = 1000;
+    struct key_writer *writer = new_sparing_writer(KEY_IF_OLDER);
+    const struct key_claim far = {.room = &room, .cost.bytes = 1300, .excess = 200};
+    const struct key_claim near = {.room = &room, .cost.bytes = 1100, .excess = 200};
+    assert_true(!key_writer_claim(writer, &far, 0) && room == 1000);
+    assert_true(key_writer_claim(writer, &near, 0) && room == 0);
+    free(writer);
+}
+
 static bool stop_evicting(void *is_done, uint64_t done, uint64_t all, uint64_t keys)
 {
     (void)all;
@@ -1352,6 +1365,7 @@ TEST_GROUP(selective_restore)
         TEST(a_stale_key_stays_if_its_successor_is_left_out),
         TEST(a_stale_collection_stays_until_its_successor_is_begun),
         TEST(a_stale_collection_is_not_risked_for_a_doubtful_successor),
+        TEST(a_key_that_exceeds_the_estimate_uses_up_its_room),
         TEST(a_cache_that_becomes_a_store_has_no_key_left_out),
     };
     return GROUP_RUN(tests);
