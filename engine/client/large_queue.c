@@ -6,7 +6,7 @@
  *
  * Long values may be stuck at a partition that is unavailable, and the queue then stands still. So
  * a short value does not wait for long ones of another partition, and takes any slot that is free.
- * A short write keeps its turn only while all long writes with a slot go to its own partition.
+ * A short write waits its turn only while all long writes with a slot go to its own partition.
  */
 #include "engine/client/core.h"
 
@@ -49,7 +49,7 @@ void client_large_park(struct client_core *core, struct client_request *request)
 {
     if (!client_is_read(request))
         core->large_last_parked = client_index(core, request);
-    if (is_short(core, request)) /* a read keeps no turn, so it must always be searched for */
+    if (is_short(core, request)) /* a read may always pass, so it must be searched for */
         core->large_short_parked =
             client_is_read(request) ? SEVERAL
                                     : with_partition(core->large_short_parked, request->partition);
@@ -74,7 +74,7 @@ static void let_short_values_pass(struct client_core *core)
         return;
     const uint32_t writers = long_writers(core);
     if (writers != SEVERAL && writers == core->large_short_parked)
-        return; /* all of them keep their turn, so a long queue need not be searched */
+        return; /* all of them wait their turn, so a long queue need not be searched */
     uint32_t short_parked = CLIENT_NONE, last_write = CLIENT_NONE;
     for (uint32_t at = core->large_waiting.first, next; at != CLIENT_NONE; at = next) {
         struct client_request *request = &core->requests[at];
