@@ -25,7 +25,7 @@
 #define LISTEN_MAX_NS 500000000u
 
 #define STATUS_COMMON_BYTES (17664u + DIGESTS_STATUS_BYTES + 216u * RING_CLASSES_MAX)
-#define STATUS_MEMBER_BYTES 548u
+#define STATUS_MEMBER_BYTES 568u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
 {

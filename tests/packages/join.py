@@ -252,10 +252,14 @@ def a_single_replica_is_only_a_warning(first: Server, third: Server) -> None:
     first.ask("bucket", "remove", "scratch")
 
 
-def a_small_member_joins_a_whole_cluster(fourth: Server) -> None:
-    """The others can hold all replicas, unless it begins a rack that needs one of each."""
+def a_small_member_joins_a_whole_cluster(first: Server, fourth: Server) -> None:
+    """The others can hold all replicas, unless it begins a rack that needs one of each. A capacity limits that."""
     fourth.join("--memory", "300MiB", "--dry-run")
     fourth.is_refused("would shrink from", "--memory", "300MiB", "--rack", "zone-b")
+    first.ask("member", "add", 4, "--address", fourth.address, "--rack", "zone-b", "--capacity", 1)
+    fourth.join("--memory", "300MiB", "--dry-run")
+    first.ask("member", "remove", 4)
+    wait_until(lambda: len(members(first)) == 3)
 
 
 def found_can_be_repeated(first: Server) -> None:
@@ -317,7 +321,7 @@ def main() -> None:
             an_interrupted_join_goes_on(first, second)
             a_witness_joins(first, third)
             a_pair_becomes_healthy(first, third)
-            a_small_member_joins_a_whole_cluster(fourth)
+            a_small_member_joins_a_whole_cluster(first, fourth)
             a_single_replica_is_only_a_warning(first, third)
             found_can_be_repeated(first)
             a_staged_member_gets_no_data(first, fourth)

@@ -120,6 +120,8 @@ static void status_member(struct membership *m, struct text *text, uint16_t slot
             ends_ns > m->leader.leases.now_ns ? (ends_ns - m->leader.leases.now_ns) / 1000 : 0);
     if (member->is_witness)
         text_add(text, " witness=yes");
+    if (member->capacity != UINT32_MAX)
+        text_add_field(text, " capacity=", member->capacity);
     levels_tell_member(m, text, member);
     isolated_tell(m, text, slot);
     lag_tell_member(m, text, slot);

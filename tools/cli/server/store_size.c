@@ -21,8 +21,10 @@ static uint16_t list_holders(
     holder[0] = server->store;
     json_array_foreach(json_object_get(status, "members"), i, row)
     {
-        if (strcmp(status_text(row, "state"), "up") == 0 &&
-            status_number(row, "node") != server->self.member.id &&
+        const bool is_own = status_number(row, "node") == server->self.member.id;
+        if (is_own && status_number(row, "capacity") != 0) /* as torc member add has set it */
+            holder[0].max = (uint32_t)status_number(row, "capacity");
+        if (!is_own && strcmp(status_text(row, "state"), "up") == 0 &&
             !json_is_true(json_object_get(row, "witness")) && holders < TORC_NODES_MAX)
             holder[holders++] =
                 (struct quota_fit_member){.workers = (uint16_t)status_number(row, "workers"),
