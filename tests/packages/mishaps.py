@@ -73,6 +73,11 @@ def files_keep_their_acl_and_mount(second: Machine) -> None:
     said = second.run(JOIN)
     assert "warning: a cluster of two members" in said and "writing /etc/torc/keys" in said, said
     assert "node: 2" in (second.home / "mounted.yaml").read_text()
+    # Release 0.6.0 wrote no record, and its join could be repeated with a file that is read-only.
+    second.run("grep -v 'this node belongs to' mounted.yaml >plain.yaml; cat plain.yaml >mounted.yaml")
+    second.run("mount -o remount,bind,ro /etc/torc/torc.yaml")
+    assert "does not record its cluster" in second.run(JOIN)
+    second.run("mount -o remount,bind,rw /etc/torc/torc.yaml; " + JOIN)
 
 
 def a_member_moves(first: Machine, second: Machine) -> None:

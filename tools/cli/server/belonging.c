@@ -127,6 +127,14 @@ void belonging_record(struct server *server, uint32_t generation, uint64_t epoch
         return;
     if (record.line != 0 && config_record_covers(&record, generation))
         return; /* a repeated command changes nothing */
+    /* Another tool keeps the file. A command that has nothing else to write succeeds without it. */
+    if (!file->is_changed && record.line == 0 && !node_file_is_writable(server->options.config)) {
+        cli_say(server->cli,
+            "warning: %s cannot be written, so it does not record its cluster: see \"A node stays "
+            "in its cluster\" in install.md",
+            server->options.config);
+        return;
+    }
     config_record_format(&(struct host_record){.generation = generation, .epoch = epoch}, line);
     yaml_text_set_line(file, record.line, line);
 }

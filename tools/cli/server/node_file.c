@@ -64,12 +64,16 @@ static bool is_mount_point(const char *path)
            (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-static bool may_replace(struct server *server, const char *path)
+bool node_file_is_writable(const char *path)
 {
     char target[PATH_MAX];
     resolve(path, target);
-    return access(is_mount_point(target) ? target : dirname(target), W_OK) == 0 ||
-           cannot_write(server, path);
+    return access(is_mount_point(target) ? target : dirname(target), W_OK) == 0;
+}
+
+static bool may_replace(struct server *server, const char *path)
+{
+    return node_file_is_writable(path) || cannot_write(server, path);
 }
 
 /* The space is taken first, so that a full disk leaves the old text. */

@@ -191,6 +191,8 @@ bool node_file_limit_partitions(struct server *server, const json_t *status);
 bool node_file_resizes(struct server *server);
 /* Reads the edited file. If true, the caller frees `config`. */
 bool node_file_parse(struct server *server, struct host_config *config);
+/* True if this process could replace that file. Otherwise errno says why not. */
+bool node_file_is_writable(const char *path);
 /* Checks that the edited file is valid, and can be written. */
 bool node_file_check(struct server *server);
 bool node_file_write(struct server *server);
