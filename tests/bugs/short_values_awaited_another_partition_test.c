@@ -157,6 +157,7 @@ static void short_values_that_found_no_slot_get_the_next_ones_in_order(void **st
     fill_with_long_writes(fake);
     while (fake->core->large_active < SLOTS)
         busy[count++] = put(fake, HEALTHY, SHORT_BYTES);
+    TORC_ASSERT(count >= 2);
     const struct client_request *waiting[] = {
         put(fake, HEALTHY, SHORT_BYTES), get(fake, 1, SHORT_BYTES), put(fake, 1, SHORT_BYTES)};
     for (uint32_t i = 0; i < 2; i++) {
