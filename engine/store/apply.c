@@ -23,6 +23,7 @@
  * memory of its own answers NO_SERVICE.
  */
 #include "engine/replication/apply.h"
+#include "engine/replication/memory/headroom.h"
 #include "engine/replication/session/session_table.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_mirror.h"
@@ -45,9 +46,10 @@ static __attribute__((noinline)) bool is_deferred(struct vnode_set *set, const s
 {
     if (answer->status == TORC_STATUS_HELD && chain_is_tail(chain))
         resolver_met_hold(set, chain->vnode, lists_request_key(request), NULL);
-    return answer->status == TORC_STATUS_FULL &&
-           vnode_limits_defer(
-               set, chain->vnode, kv_blocks(0, request->length - (uint32_t)sizeof *request));
+    if (answer->status != TORC_STATUS_FULL)
+        return false;
+    const uint64_t blocks = kv_blocks(0, request->length - (uint32_t)sizeof *request);
+    return vnode_limits_defer(set, chain->vnode, blocks + headroom_blocks(set, chain->vnode));
 }
 
 static void apply_request(struct vnode_set *set, const struct chain *chain,

@@ -10,7 +10,6 @@
  * Either reaches the members by another LIMITS entry, and decides the client's next attempt.
  */
 #include "engine/placement/quota_fit.h"
-#include "engine/replication/memory/headroom.h"
 #include "engine/replication/vnode_internal.h"
 
 #define NEED_KEPT_NS 1000000000u /* after the last such write */
@@ -29,7 +28,7 @@ static void note_need(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
     const uint64_t now_ns = set->chains.now_ns;
     const struct torc_usage usage = vnode_usage(set, vnode);
     const uint64_t quota = usage.quota / QUOTA_BLOCK_BYTES;
-    uint64_t needs = vnode_limits_used(set, vnode) + blocks + headroom_blocks(set, vnode);
+    uint64_t needs = vnode_limits_used(set, vnode) + blocks;
     if (needs <= quota) /* a service has made a long record of a short command */
         needs = quota + 1;
     if (state->needs <= quota)

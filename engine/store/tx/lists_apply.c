@@ -173,6 +173,14 @@ static void count(struct vnode_set *set, uint32_t vnode, const struct wire_reque
         note_record(set, vnode, request, outcome->body);
 }
 
+/* A batch that may use the headroom asks only for its own memory. The leader might be able to lend
+ * that much, but not the headroom on top of it. */
+static bool is_deferred(struct vnode_set *set, uint32_t vnode, const struct kv_outcome *outcome)
+{
+    const uint64_t keeps_free = outcome->may_use_headroom ? 0 : headroom_blocks(set, vnode);
+    return vnode_limits_defer(set, vnode, outcome->blocks + keeps_free);
+}
+
 static void apply_once(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
     struct torc_answer *answer)
 {
@@ -182,7 +190,7 @@ static void apply_once(struct vnode_set *set, uint32_t vnode, const struct wire_
     if (!vnode_request_is_new(set, vnode, request, &session, answer))
         return;
     execute(set, vnode, entry, &outcome);
-    if (outcome.status == TORC_STATUS_FULL && vnode_limits_defer(set, vnode, outcome.blocks)) {
+    if (outcome.status == TORC_STATUS_FULL && is_deferred(set, vnode, &outcome)) {
         vnode_request_defer(set, session, request, answer);
         return;
     }

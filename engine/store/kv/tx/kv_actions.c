@@ -254,6 +254,7 @@ static void kv_serve(
     if (outcome->status == TORC_STATUS_OK) {
         outcome->version = command->sequence;
     } else {
+        outcome->may_use_headroom = outcome->status == TORC_STATUS_FULL && kv->draft->drains;
         acting.results.bytes = 0;
         wire_refusal_put(&acting.results, acting.refusal);
     }

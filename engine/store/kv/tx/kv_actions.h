@@ -36,7 +36,8 @@ struct kv_outcome {
     /* HELD: the key. It points into the request. */
     struct torc_bytes key;
     uint16_t bucket;
-    bool has_groups; /* the batch has used consumer groups */
+    bool has_groups;       /* the batch has used consumer groups */
+    bool may_use_headroom; /* FULL: the batch adds no data (C11) */
 };
 
 /* Applies a committed COMMIT, HOLD, VOID or END. After FULL the entry may be applied again. */
