@@ -34,9 +34,11 @@ static uint32_t fill_all(const char *stream)
     assert_int_equal(add_record(stream, records++), TORC_STATUS_OK);
     while (add_entry(stream) == TORC_STATUS_OK)
         ;
+    assert_int_equal(add_entry(stream), TORC_STATUS_FULL);
     world_run(world, 1500 * MS); /* the head forgets what the producers needed */
     while (add_record(stream, records) == TORC_STATUS_OK)
         records++;
+    assert_int_equal(add_record(stream, records), TORC_STATUS_FULL);
     assert_true(records > 100 && ring_quota(world_ring(world), 0) > SHARE);
     return records;
 }
@@ -51,9 +53,7 @@ static void a_consumer_borrows_less_than_the_headroom(void **state)
     const uint32_t records = fill_all(stream);
     hand_key(world, 1, 0, key);
     MUST(key, TORC_DO_DELETE);
-    /* The chain is capped, so it answers at once. But the leader hears what the write lacks. */
-    assert_int_equal(add_record(stream, records), TORC_STATUS_FULL);
-    world_run(world, 500 * MS);
+    world_run(world, 500 * MS); /* the leader still knows what the last record lacked */
     assert_int_equal(add_record(stream, records), TORC_STATUS_OK);
     assert_int_equal(add_entry(stream), TORC_STATUS_FULL);
     end(NULL);
