@@ -15,6 +15,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/tale.h"
 
 #define MS   UINT64_C(1000000)
 #define MIB  (UINT64_C(1) << 20)
@@ -358,6 +359,49 @@ static void joins_between_busy_members_hold_back_no_other(void **unused)
     world_destroy(world);
 }
 
+static void assert_lacks_report(void *queued, const struct transfer_queued *transfer)
+{
+    assert_int_equal(transfer->why, TRANSFER_NO_REPORT);
+    ++*(unsigned *)queued;
+}
+
+/* A holder joins on the worker that has its copy, so it has to report that copy first. This one
+ * cannot. After data_away the chains are left to the plan, which has no other member to offer. */
+static void the_join_of_a_holder_waits_for_its_report(void **unused)
+{
+    (void)unused;
+    struct world_config config = world_shipped();
+    config.protect = SEAL_NONE; /* for the operator's requests */
+    struct world *world = world_create(&config);
+    assert_true(world_run_until(world, is_whole, NULL, 10000 * MS));
+    const struct load_config writes = {
+        .keys = 64, .value_bytes = 100, .every_ns = 10 * MS, .deadline_ns = 2000 * MS};
+    const struct scene scene = {world, load_create(world, &writes)};
+    assert_int_equal(load_all(scene.load, LOAD_PUT, NULL, NULL), 64);
+    const unsigned leader = world_leader(world), holder = leader % 3 + 1;
+    const struct wire_admin drain = {.verb = WIRE_VERB_DRAIN, .id = holder % 3 + 1, .first = 1};
+    assert_int_equal(load_admin(scene.load, &drain), TORC_STATUS_OK);
+    world_run(world, 1000 * MS);
+
+    struct tale_loss no_ring = {.to = holder, .type = WIRE_FRAME_RAFT, .count = UINT32_MAX};
+    world_lose_if(world, tale_lose, &no_ring);
+    load_resume(scene.load);
+    world_run(world, 50 * MS);
+    world_pause(world, holder, 100 * MS); /* so that it is left behind */
+    world_run(world, 3500 * MS);
+    unsigned queued = 0;
+    struct membership *m = world_node(world, leader)->control->membership;
+    transfers_walk_queue(m, assert_lacks_report, &queued);
+    assert_int_equal(queued, m->state.places);
+
+    world_lose_if(world, NULL, NULL);
+    world_run(world, 1000 * MS);
+    for (uint32_t p = 0; p < m->state.places; p++)
+        assert_int_equal(m->state.chain[p].length, 2);
+    load_destroy(scene.load);
+    world_destroy(world);
+}
+
 static void auto_needs_level_4(void **unused)
 {
     (void)unused;
@@ -403,6 +447,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(with_auto_the_limit_follows_a_nodes_workers),
         cmocka_unit_test(a_source_at_its_limit_holds_back_no_other),
         cmocka_unit_test(joins_between_busy_members_hold_back_no_other),
+        cmocka_unit_test(the_join_of_a_holder_waits_for_its_report),
         cmocka_unit_test(auto_needs_level_4),
         cmocka_unit_test(a_joiner_goes_on_at_once_when_the_limit_is_lifted),
     };

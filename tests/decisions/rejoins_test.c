@@ -43,6 +43,8 @@ static void it_joins_before_others_on_the_worker_that_has_its_copy(void **unused
     CASE(set_chain("A+D/B"), proposes(COMMAND_DROP, D));
     CASE(set_chain("A+C/BC"), waits());
     CASE(report->held_epoch--, waits() && holders_worker(m, 0, B) == COPY_NO_WORKER);
+    THEN(holders_lack_report(m, 0, B) && !holders_lack_report(m, 0, D));
+    CASE(!holders_lack_report(m, 0, B));
     CASE(isolate(B), waits() && !holders_go_first(m, 0));
     CASE(mark_down(A), !holders_go_first(m, 0));
     CASE(announce_stop(B), waits());

@@ -71,6 +71,12 @@ uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot
                                                                     : COPY_NO_WORKER;
 }
 
+bool holders_lack_report(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    return state_is_former(&m->state, place, slot) &&
+           holders_worker(m, place, slot) == COPY_NO_WORKER;
+}
+
 bool holders_lack_memory(const struct membership *m, uint32_t place, uint16_t slot)
 {
     if (state_role(&m->state, place, slot) != STATE_ROLE_FORMER)

@@ -123,7 +123,7 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     struct transfer_counts *counts = steps->counts;
     const uint16_t source = chain_source(&m->state, place, slot);
     const bool is_former = state_is_former(&m->state, place, slot);
-    if (source == STATE_NO_SLOT || (is_former && holders_worker(m, place, slot) == COPY_NO_WORKER))
+    if (source == STATE_NO_SLOT || holders_lack_report(m, place, slot))
         return;
     const bool returns =
         transfers_active(counts) < joiners_returns_max(m) && joiners_has_copy(m, place, slot);

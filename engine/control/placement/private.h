@@ -81,6 +81,8 @@ bool order_propose_pause(struct membership *m, struct proposal *out);
 bool holders_go_first(const struct membership *m, uint32_t place);
 /* The worker on which a former member can join now, or COPY_NO_WORKER. */
 uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot);
+/* True for a former member that cannot join, since it has reported no sound copy. */
+bool holders_lack_report(const struct membership *m, uint32_t place, uint16_t slot);
 /* True for a former member that cannot join, since the worker with its copy lacks memory. */
 bool holders_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
 

@@ -274,7 +274,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
     if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS) ||
         quotas_lack_memory(m, transfer->place, to))
         return TRANSFER_NO_MEMORY;
-    if (!copy_table_is_reported(m, transfer->place, to))
+    if (!copy_table_is_reported(m, transfer->place, to) ||
+        holders_lack_report(m, transfer->place, to))
         return TRANSFER_NO_REPORT;
     if (!rounds_are_done(m) || quotas_outdate_plan(m))
         return TRANSFER_LEADER;
