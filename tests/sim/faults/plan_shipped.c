@@ -81,6 +81,10 @@ void plan_draw_shipped(struct plan *plan, const struct plan_options *options)
     const struct world_config shipped =
         plan->kind == PLAN_PAIR ? world_shipped_pair() : world_shipped();
     take_settings(&plan->world, &shipped);
+    /* The sessions of crashed clients stay while heads keep restarting, so a long run needs about
+     * as many as a real cluster has. */
+    if (plan->length_ns > 60 * S)
+        plan->world.sessions = 2048;
     /* One cluster in four has grown, so that replicas can move. */
     const bool has_grown = plan->kind == PLAN_SHIPPED && prng_below(&prng, 4) == 0;
     plan->world.nodes = shipped.nodes + (has_grown ? 1 + prng_below(&prng, 2) : 0);
