@@ -159,6 +159,41 @@ static void a_longer_setting_forgets_the_false_alarms(void **unused)
     THEN(state->max_lag.base_us *= 2, apply(), !is_noise(B));
 }
 
+/* C says that B has not answered for 900 ms. Returns how much of that counts. */
+static uint32_t counted_silence_ms(void)
+{
+    const struct {
+        struct wire_heartbeat head;
+        struct wire_silent silent;
+    } beat = {.head.frame.length = sizeof beat.head + sizeof beat.silent,
+        .silent = {.id = ID(B), .for_ms = 900}};
+    lag_note_heartbeat(m, C, member[C].incarnation, &beat.head);
+    assert_int_equal(row[C].report.wait[0].why, WAIT_LINK);
+    return row[C].report.wait[0].for_ms;
+}
+
+static void go_down_and_up(void)
+{
+    mark_down(C);
+    apply();
+    member[C].state = STATE_UP;
+    apply();
+}
+
+static void a_members_links_are_silent_only_since_it_came_up(void **unused)
+{
+    (void)unused;
+    CASE(counted_silence_ms() == 900);
+    CASE(mark_down(C), counted_silence_ms() == 0);
+    CASE(go_down_and_up(), counted_silence_ms() == 0);
+    THEN(pass(300 * MS), counted_silence_ms() == 300);
+    THEN(report_sync(C, 900), row[C].report.wait[0].for_ms == 900); /* its disk was slow anyway */
+    THEN(pass(1000 * MS), counted_silence_ms() == 900);
+    /* A node that has just started cannot tell since when the others are up. */
+    CASE(m->control->config.incarnation++, go_down_and_up(), m->control->now_ns = 100 * MS,
+        counted_silence_ms() == 900);
+}
+
 TEST_GROUP(lag_table)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +206,7 @@ TEST_GROUP(lag_table)
         cmocka_unit_test(only_a_rise_after_a_fall_is_a_relapse),
         cmocka_unit_test(a_member_that_goes_down_while_it_lags_has_not_returned),
         cmocka_unit_test(a_longer_setting_forgets_the_false_alarms),
+        cmocka_unit_test(a_members_links_are_silent_only_since_it_came_up),
     };
     return GROUP_RUN(tests);
 }

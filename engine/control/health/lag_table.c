@@ -27,6 +27,17 @@ static uint32_t older_hang_ms(struct membership *m, struct lag_row *row, uint32_
     return (membership_now(m) - row->disk_grew_ns) / 1000000 < renewed_ms ? row->report.sync_ms : 0;
 }
 
+/* Nobody answers the workers of a member that is down, and it may not know that it is. So its links
+ * count as silent only since it came up. Otherwise it would be isolated as soon as it is back. */
+static uint32_t silent_while_up_ms(const struct membership *m, uint16_t slot, uint32_t silent_ms)
+{
+    const uint64_t up_ns = m->lag.row[slot].penalty.up_ns;
+    if (m->state.member[slot].state != STATE_UP)
+        return 0;
+    return up_ns != 0 ? (uint32_t)earlier(silent_ms, (membership_now(m) - up_ns) / 1000000)
+                      : silent_ms;
+}
+
 void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnation,
     const struct wire_heartbeat *heartbeat)
 {
@@ -42,7 +53,9 @@ void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnatio
         return; /* its waits are not those of the member */
     for (uint32_t i = 0; i < bytes / sizeof *silent; i++) {
         const enum wait_why why = silent[i].id == id ? WAIT_SLOW_DISK : WAIT_LINK;
-        report->wait[report->count++] = (struct wait){silent[i].id, why, silent[i].for_ms};
+        const uint32_t for_ms =
+            why == WAIT_LINK ? silent_while_up_ms(m, slot, silent[i].for_ms) : silent[i].for_ms;
+        report->wait[report->count++] = (struct wait){silent[i].id, why, for_ms};
         if (why == WAIT_SLOW_DISK)
             report->sync_ms = silent[i].for_ms;
     }
