@@ -196,53 +196,51 @@ static void a_broken_network_gets_time_to_recover(void **unused)
     world_destroy(world);
 }
 
-static uint64_t isolations(struct world *world)
+/* Cuts a loaded cluster with the shipped settings into so many groups, for that long. Asserts that
+ * no member is isolated. */
+static void assert_all_return(unsigned nodes, unsigned replicas, unsigned groups, uint64_t cut_ms)
 {
-    uint64_t count = 0;
-    for (unsigned id = 1; id <= 5; id++)
-        count += world_node(world, id)->control->membership->counters.members_severed;
-    return count;
+    struct world_config config = world_shipped();
+    config.seed = cut_ms;
+    config.protect = SEAL_NONE; /* for the load */
+    config.nodes = nodes;
+    config.replicas = replicas;
+    config.partitions = 16;
+    struct world *world = world_create(&config);
+    assert_true(world_run_until(world, whole, NULL, 10000 * MS));
+    const struct load_config writes = {
+        .keys = 64, .value_bytes = 100, .every_ns = 5 * MS, .deadline_ns = 2000 * MS};
+    struct load *load = load_create(world, &writes);
+    load_resume(load);
+    world_run(world, 200 * MS);
+    for (unsigned from = 1; from <= nodes; from++)
+        for (unsigned to = 1; to <= nodes; to++)
+            world_cut(world, from, to, from % groups != to % groups);
+    world_run(world, cut_ms * MS);
+    world_heal(world);
+    world_run(world, 2000 * MS);
+    for (unsigned id = 1; id <= nodes; id++)
+        assert_int_equal(world_node(world, id)->control->membership->counters.members_severed, 0);
+    assert_true(world_whole(world));
+    load_destroy(load);
+    world_destroy(world);
 }
 
-static void cut_off_4_and_5(struct world *world)
-{
-    for (unsigned id = 4; id <= 5; id++) {
-        for (unsigned other = 1; other <= 3; other++) {
-            world_cut(world, id, other, true);
-            world_cut(world, other, id, true);
-        }
-    }
-}
-
-/* Nobody answers the workers of a member that is down, so all its links become silent. The members
- * of a chain that was cut off as a whole stay in it, and report those silences on their return. */
+/* The members of a chain that was cut off as a whole stay in it. On their return they report that
+ * their links have been silent for as long as they were marked down. */
 static void a_member_is_not_isolated_for_the_time_that_it_was_down(void **unused)
 {
     (void)unused;
-    for (uint64_t cut_ns = 1000 * MS; cut_ns < 4000 * MS; cut_ns += 780 * MS) {
-        struct world_config config = world_shipped();
-        config.seed = cut_ns / MS;
-        config.protect = SEAL_NONE; /* for the load */
-        config.nodes = 5;
-        config.replicas = 2;
-        config.partitions = 16;
-        struct world *world = world_create(&config);
-        assert_true(world_run_until(world, whole, NULL, 10000 * MS));
-        const struct load_config writes = {
-            .keys = 64, .value_bytes = 100, .every_ns = 5 * MS, .deadline_ns = 2000 * MS};
-        struct load *load = load_create(world, &writes);
-        load_resume(load);
-        world_run(world, 200 * MS);
-        cut_off_4_and_5(world);
-        world_run(world, cut_ns);
-        assert_int_equal(state_member(world_newest(world), 4)->state, STATE_DOWN);
-        world_heal(world);
-        world_run(world, 2000 * MS);
-        assert_int_equal(isolations(world), 0);
-        assert_true(world_whole(world));
-        load_destroy(load);
-        world_destroy(world);
-    }
+    for (uint64_t cut_ms = 1000; cut_ms < 4000; cut_ms += 780)
+        assert_all_return(5, 2, 2, cut_ms);
+}
+
+/* If a cut ends together with the leases, a member is down only between two of its heartbeats. */
+static void nor_by_a_report_from_before_it_went_down(void **unused)
+{
+    (void)unused;
+    for (uint64_t cut_ms = 585; cut_ms < 640; cut_ms += 7)
+        assert_all_return(3, 3, 3, cut_ms);
 }
 
 TEST_GROUP(isolated)
@@ -252,6 +250,7 @@ TEST_GROUP(isolated)
         cmocka_unit_test(nobody_has_to_spare_one),
         cmocka_unit_test(a_broken_network_gets_time_to_recover),
         cmocka_unit_test(a_member_is_not_isolated_for_the_time_that_it_was_down),
+        cmocka_unit_test(nor_by_a_report_from_before_it_went_down),
     };
     return GROUP_RUN(tests);
 }

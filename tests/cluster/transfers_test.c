@@ -366,7 +366,8 @@ static void assert_lacks_report(void *queued, const struct transfer_queued *tran
 }
 
 /* A holder joins on the worker that has its copy, so it has to report that copy first. This one
- * cannot. After data_away the chains are left to the plan, which has no other member to offer. */
+ * cannot, since it receives no Raft messages. After data_away the chains are left to the plan,
+ * which has no other member to offer. */
 static void the_join_of_a_holder_waits_for_its_report(void **unused)
 {
     (void)unused;

@@ -185,6 +185,7 @@ static void a_members_links_are_silent_only_since_it_came_up(void **unused)
     (void)unused;
     CASE(counted_silence_ms() == 900);
     CASE(mark_down(C), counted_silence_ms() == 0);
+    CASE(counted_silence_ms(), go_down_and_up(), row[C].report.wait[0].for_ms == 0);
     CASE(go_down_and_up(), counted_silence_ms() == 0);
     THEN(pass(300 * MS), counted_silence_ms() == 300);
     THEN(report_sync(C, 900), row[C].report.wait[0].for_ms == 900); /* its disk was slow anyway */

@@ -27,15 +27,20 @@ static uint32_t older_hang_ms(struct membership *m, struct lag_row *row, uint32_
     return (membership_now(m) - row->disk_grew_ns) / 1000000 < renewed_ms ? row->report.sync_ms : 0;
 }
 
-/* Nobody answers the workers of a member that is down, and it may not know that it is. So its links
- * count as silent only since it came up. Otherwise it would be isolated as soon as it is back. */
-static uint32_t silent_while_up_ms(const struct membership *m, uint16_t slot, uint32_t silent_ms)
+/* A member that is marked down may still run, but the others drop its data packets, so all its
+ * links seem silent. It would then be isolated as soon as it is back. So its silences count only
+ * from when it came up. If this node did not see that, they count in full. */
+static void cut_silences(struct membership *m, uint16_t slot)
 {
-    const uint64_t up_ns = m->lag.row[slot].penalty.up_ns;
-    if (m->state.member[slot].state != STATE_UP)
-        return 0;
-    return up_ns != 0 ? (uint32_t)earlier(silent_ms, (membership_now(m) - up_ns) / 1000000)
-                      : silent_ms;
+    struct lag_row *row = &m->lag.row[slot];
+    uint64_t up_ms = 0;
+    if (m->state.member[slot].state == STATE_UP)
+        up_ms = row->penalty.changed_ns != 0
+                    ? (membership_now(m) - row->penalty.changed_ns) / 1000000
+                    : UINT64_MAX;
+    for (struct wait *wait = row->report.wait; wait < row->report.wait + row->report.count; wait++)
+        if (wait->why == WAIT_LINK)
+            wait->for_ms = (uint32_t)earlier(wait->for_ms, up_ms);
 }
 
 void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnation,
@@ -53,12 +58,11 @@ void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnatio
         return; /* its waits are not those of the member */
     for (uint32_t i = 0; i < bytes / sizeof *silent; i++) {
         const enum wait_why why = silent[i].id == id ? WAIT_SLOW_DISK : WAIT_LINK;
-        const uint32_t for_ms =
-            why == WAIT_LINK ? silent_while_up_ms(m, slot, silent[i].for_ms) : silent[i].for_ms;
-        report->wait[report->count++] = (struct wait){silent[i].id, why, for_ms};
+        report->wait[report->count++] = (struct wait){silent[i].id, why, silent[i].for_ms};
         if (why == WAIT_SLOW_DISK)
             report->sync_ms = silent[i].for_ms;
     }
+    cut_silences(m, slot);
     const struct wire_waits waits =
         waits_bytes != 0
             ? *(const struct wire_waits *)(heartbeat + 1)
@@ -278,8 +282,11 @@ void lag_applied(struct membership *m, bool is_snapshot)
         lag_fence_applied(m, is_snapshot);
         follow_max_lag(m);
     }
-    for (uint16_t i = 0; i < state->slots; i++)
+    for (uint16_t i = 0; i < state->slots; i++) {
         follow_incarnation(m, i);
+        if (state->member[i].state != STATE_UP)
+            cut_silences(m, i); /* it may be up again before its next heartbeat */
+    }
     penalty_applied(m);
     if (!has_max_lag)
         return;

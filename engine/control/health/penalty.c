@@ -143,7 +143,7 @@ static void follow_member(struct membership *m, uint16_t slot, bool is_in_chains
             follow_death(m, penalty, membership_now(m) - penalty->served_ns);
         penalty->runs_as = runs_as;
         penalty->served_ns = 0;
-        penalty->up_ns = is_up_with_chains(m) ? membership_now(m) : 0;
+        penalty->changed_ns = is_up_with_chains(m) ? membership_now(m) : 0;
         penalty->of[PENALTY_LAG] = (struct probation){0};
         isolation->is_out = state_is_isolated(member);
     }
@@ -157,7 +157,7 @@ static void follow_member(struct membership *m, uint16_t slot, bool is_in_chains
         follow_probation(m, slot, PENALTY_ISOLATION);
     }
     if (gets_chains || is_in_chains != penalty->is_in_chains)
-        penalty->served_ns = gets_chains && penalty->up_ns != 0 ? membership_now(m) : 0;
+        penalty->served_ns = gets_chains && penalty->changed_ns != 0 ? membership_now(m) : 0;
     penalty->is_in_chains = is_in_chains;
     /* A member that is needed gets chains without its wait. */
     if (gets_chains || (is_in_chains && runs_as != 0))

@@ -67,7 +67,7 @@ struct penalty {
     uint32_t early_deaths;  /* times in a row that it went down soon after it had got chains */
     uint64_t runs_as;       /* its incarnation; 0: it is down */
     uint64_t served_ns;     /* since when it is in chains; 0: it is not, or this node cannot tell */
-    uint64_t up_ns;         /* when this node saw it come up; 0: it did not */
+    uint64_t changed_ns;    /* when this node saw it come up or go down; 0: it did not */
     bool is_in_chains;      /* as a full member, or as a lagging one */
     bool has_crashed_early; /* and has not waited for that yet */
     struct probation of[PENALTY_CAUSES];
