@@ -39,12 +39,16 @@ void weather_sick_end(struct weather_sick *sick, struct run *run, bool now)
     run_tell(run, "the disk of node %u is well again", sick->disk);
 }
 
+/* True if the node's present process is in a chain. After a quick restart, the chains may still
+ * have the former one, which has been counted already. */
 static bool is_full_member(const struct world *world, unsigned id)
 {
     const struct state *state = world_newest(world);
     const uint16_t slot = state_slot(state, id);
+    if (slot == STATE_NO_SLOT || state->member[slot].incarnation != world_incarnation(world, id))
+        return false;
     for (uint32_t p = 0; p < state->class[0].partitions; p++)
-        if (slot != STATE_NO_SLOT && state_position(state, p, slot) >= 0)
+        if (state_position(state, p, slot) >= 0)
             return true;
     return false;
 }
